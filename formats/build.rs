@@ -25,9 +25,6 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         writeln!(code, "({name:?}, {files:?}),")?;
     }
     code.push(']');
-    std::fs::write(
-        Path::new(&std::env::var("OUT_DIR")?).join("presets.rs"),
-        code,
-    )?;
+    std::fs::write(Path::new(&std::env::var("OUT_DIR")?).join("presets.rs"), code)?;
     Ok(())
 }

@@ -38,22 +38,14 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
 
 /// Generates a module per public service and a type per method, for `src/rpc.rs`.
 fn rpc_types(set: &FileDescriptorSet) -> Result<String, std::fmt::Error> {
-    let public = set
-        .file
-        .iter()
-        .filter(|file| file.package() == "sojourn.v1");
+    let public = set.file.iter().filter(|file| file.package() == "sojourn.v1");
     // Only the benchmarks serve `Echo`.
-    let services = public
-        .flat_map(|file| &file.service)
-        .filter(|service| service.name() != "Echo");
+    let services = public.flat_map(|file| &file.service).filter(|service| service.name() != "Echo");
     let (mut code, mut names, mut paths) = (String::new(), Vec::new(), Vec::new());
     for service in services {
         let full_name = format!("sojourn.v1.{}", service.name());
         let module = service.name().to_lowercase();
-        writeln!(
-            code,
-            "/// The methods of `{full_name}`.\npub mod {module} {{"
-        )?;
+        writeln!(code, "/// The methods of `{full_name}`.\npub mod {module} {{")?;
         for method in &service.method {
             let name = method.name();
             let path = format!("/{full_name}/{name}");
@@ -185,7 +177,5 @@ fn collect(dir: &std::path::Path, files: &mut Vec<PathBuf>) -> std::io::Result<(
 #[cfg(not(feature = "schemas"))]
 fn schemas() -> Result<FileDescriptorSet, Box<dyn std::error::Error>> {
     println!("cargo:rerun-if-changed=descriptors.bin");
-    Ok(FileDescriptorSet::decode(
-        std::fs::read("descriptors.bin")?.as_slice(),
-    )?)
+    Ok(FileDescriptorSet::decode(std::fs::read("descriptors.bin")?.as_slice())?)
 }

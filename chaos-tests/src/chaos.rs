@@ -82,11 +82,7 @@ impl Outcome {
 
 /// Runs the plan. An error means that the harness failed, and says nothing about the invariants.
 pub async fn run(plan: &Plan) -> Result<Outcome> {
-    let mut setup = Setup {
-        shards: plan.shards,
-        faults: true,
-        ..Setup::default()
-    };
+    let mut setup = Setup { shards: plan.shards, faults: true, ..Setup::default() };
     // Even a short run should include checkpoints and log purges.
     setup = setup.env("SOJOURN_CHECKPOINT__EVERY_SECONDS", "5");
     // These modules log why a membership change proceeds or waits. This overrides the default filter.
@@ -96,11 +92,7 @@ pub async fn run(plan: &Plan) -> Result<Outcome> {
     let cluster = Cluster::with_links(plan.nodes, setup).await?;
     let hook = Arc::new(Hook::listen(b"none").await?);
     prepare(&cluster.client()?.with_deadline(PATIENT), &hook).await?;
-    let urls: Vec<String> = cluster
-        .running()
-        .iter()
-        .map(|p| cluster.node(*p).url())
-        .collect();
+    let urls: Vec<String> = cluster.running().iter().map(|p| cluster.node(*p).url()).collect();
     let servers: Vec<String> = (0..plan.clients.max(1))
         .map(|first| {
             let mut urls = urls.clone();
@@ -132,11 +124,7 @@ pub async fn run(plan: &Plan) -> Result<Outcome> {
 
 /// Classifies a failed step: diverged replicas violate safety, and anything else violates liveness.
 fn about(error: &str) -> About {
-    if error.contains(" differ: ") {
-        About::Safety
-    } else {
-        About::Liveness
-    }
+    if error.contains(" differ: ") { About::Safety } else { About::Liveness }
 }
 
 async fn prepare(client: &Client, hook: &Hook) -> Result<()> {
@@ -154,11 +142,7 @@ async fn prepare(client: &Client, hook: &Hook) -> Result<()> {
     };
     client.put_endpoint(endpoint, "nemesis").await?;
     let published = client.publish(&clients::journey(1), "nemesis").await?;
-    anyhow::ensure!(
-        published.live,
-        "the journey is not live: {:?}",
-        published.lagging
-    );
+    anyhow::ensure!(published.live, "the journey is not live: {:?}", published.lagging);
     Ok(())
 }
 
@@ -173,20 +157,14 @@ async fn check_recovery(
     let whole = nemesis.whole().await;
     let healed = whole.is_ok().then(|| healing.elapsed());
     if let Err(error) = whole {
-        nemesis.finds(
-            About::Liveness,
-            format!("after the faults: {}", brief(&error)),
-        );
+        nemesis.finds(About::Liveness, format!("after the faults: {}", brief(&error)));
     }
     at_home(&nemesis).await;
     nemesis.watch.look().await;
     let calm = clients.now();
     clients.calm();
     if let Err(error) = nemesis.publish_for_sure().await {
-        nemesis.finds(
-            About::Liveness,
-            format!("after the faults: {}", brief(&error)),
-        );
+        nemesis.finds(About::Liveness, format!("after the faults: {}", brief(&error)));
     }
     let before = clients.answered();
     // The clients run for at least this long without faults.
@@ -195,20 +173,10 @@ async fn check_recovery(
         Ok((clients.answered() >= before + 20).then_some(()))
     });
     if let Err(error) = answered.await {
-        nemesis.finds(
-            About::Liveness,
-            format!("after the faults: {}", brief(&error)),
-        );
+        nemesis.finds(About::Liveness, format!("after the faults: {}", brief(&error)));
     }
     let history = clients.finish().await?;
-    let Nemesis {
-        mut cluster,
-        mut findings,
-        injected,
-        watch,
-        auditor,
-        ..
-    } = nemesis;
+    let Nemesis { mut cluster, mut findings, injected, watch, auditor, .. } = nemesis;
     let mut find = |about, text: String| findings.push(Finding { about, text });
     let readers = cluster.running().into_iter().map(|p| {
         let client = cluster.node(p).client()?;
@@ -225,10 +193,7 @@ async fn check_recovery(
     let mut safety = match finals::read(&readers, &history, hook, CLOCK_STEP, SETTLED).await {
         Ok(finals) => history::all(&history, &finals),
         Err(error) => {
-            find(
-                About::Liveness,
-                format!("what is there in the end cannot be read: {error:#}"),
-            );
+            find(About::Liveness, format!("what is there in the end cannot be read: {error:#}"));
             Vec::new()
         }
     };
@@ -286,10 +251,7 @@ async fn at_home(nemesis: &Nemesis) {
         let Ok(status) = nemesis.cluster.view().await else {
             return Ok(None);
         };
-        let at_home = status
-            .shards
-            .iter()
-            .all(|s| s.layout.first() == Some(&s.owner));
+        let at_home = status.shards.iter().all(|s| s.layout.first() == Some(&s.owner));
         Ok(at_home.then_some(()))
     });
     let _ = wait.await;

@@ -15,18 +15,12 @@ pub struct Cli {
 impl Cli {
     /// Takes a comma-separated list of addresses.
     pub fn of(servers: impl Into<String>) -> Cli {
-        Cli {
-            servers: servers.into(),
-            token: None,
-        }
+        Cli { servers: servers.into(), token: None }
     }
 
     /// Authenticates every command with a token.
     pub fn with_token(self, token: String) -> Cli {
-        Cli {
-            token: Some(token),
-            ..self
-        }
+        Cli { token: Some(token), ..self }
     }
 
     /// Builds a command that runs in the workspace's root directory.

@@ -49,11 +49,7 @@ impl Cluster {
 
     /// Grows a running server into a cluster of `count` nodes.
     pub async fn grow(first: Server, count: usize, setup: Setup) -> Result<Cluster> {
-        let mut cluster = Cluster {
-            setup,
-            nodes: vec![first],
-            links: None,
-        };
+        let mut cluster = Cluster { setup, nodes: vec![first], links: None };
         for _ in 1..count {
             cluster.add().await?;
         }
@@ -67,11 +63,7 @@ impl Cluster {
     }
 
     async fn begin(count: usize, setup: Setup, links: Option<Links>) -> Result<Cluster> {
-        let mut cluster = Cluster {
-            setup,
-            nodes: Vec::new(),
-            links,
-        };
+        let mut cluster = Cluster { setup, nodes: Vec::new(), links };
         for _ in 0..count {
             cluster.launch().await?;
         }
@@ -133,9 +125,7 @@ impl Cluster {
 
     /// The indexes of the running nodes.
     pub fn running(&self) -> Vec<usize> {
-        (0..self.nodes.len())
-            .filter(|p| self.nodes[*p].runs())
-            .collect()
+        (0..self.nodes.len()).filter(|p| self.nodes[*p].runs()).collect()
     }
 
     pub fn node(&self, place: usize) -> &Server {
@@ -154,9 +144,7 @@ impl Cluster {
 
     /// Fails unless the cluster was started by [`Cluster::with_links`].
     pub fn links(&self) -> Result<&Links> {
-        self.links
-            .as_ref()
-            .context("the cluster was started without links that can be cut")
+        self.links.as_ref().context("the cluster was started without links that can be cut")
     }
 
     /// Kills a node with SIGKILL.
@@ -224,10 +212,7 @@ impl Cluster {
 
     /// The advertised peer addresses of the running nodes.
     fn seeds_for_nodes(&self) -> Vec<String> {
-        let running = self
-            .nodes
-            .iter()
-            .filter(|n| n.runs() && n.addresses().peer.port() != 0);
+        let running = self.nodes.iter().filter(|n| n.runs() && n.addresses().peer.port() != 0);
         running
             .map(|n| {
                 let mut peer = n.addresses().peer;
@@ -241,20 +226,13 @@ impl Cluster {
 
     /// The client addresses of the running nodes, separated by commas.
     pub fn seeds(&self) -> String {
-        let urls: Vec<String> = self
-            .nodes
-            .iter()
-            .filter(|n| n.runs())
-            .map(Server::url)
-            .collect();
+        let urls: Vec<String> = self.nodes.iter().filter(|n| n.runs()).map(Server::url).collect();
         urls.join(",")
     }
 
     /// A client of all running nodes, with the same deadline as [`Server::client`].
     pub fn client(&self) -> Result<Client> {
-        Ok(Client::builder(self.seeds())
-            .deadline(Duration::from_secs(20))
-            .connect_lazy()?)
+        Ok(Client::builder(self.seeds()).deadline(Duration::from_secs(20)).connect_lazy()?)
     }
 
     /// A CLI that connects to the running nodes.
@@ -321,9 +299,7 @@ impl Cluster {
             }
             Ok(last)
         });
-        asked
-            .await
-            .with_context(|| format!("{lacks}{}", self.stderr()))
+        asked.await.with_context(|| format!("{lacks}{}", self.stderr()))
     }
 
     /// Compares the state hashes of each shard's replicas at the same log position. Retries until all replicas respond, but fails
@@ -368,30 +344,19 @@ impl Cluster {
     /// The index of each shard's owner, if it has one.
     pub async fn owners(&self) -> Result<Vec<Option<usize>>> {
         let status = self.view().await?;
-        Ok(status
-            .shards
-            .iter()
-            .map(|s| self.place_of(s.owner).ok())
-            .collect())
+        Ok(status.shards.iter().map(|s| self.place_of(s.owner).ok()).collect())
     }
 
     /// The index of the node that owns the most shards.
     pub async fn busiest(&self) -> Result<usize> {
         let owners = self.owners().await?;
         let owns = |place: &usize| owners.iter().filter(|o| **o == Some(*place)).count();
-        self.running()
-            .into_iter()
-            .max_by_key(owns)
-            .context("no node runs")
+        self.running().into_iter().max_by_key(owns).context("no node runs")
     }
 
     /// Starts a membership change, after waiting for any that is in progress.
     pub async fn apply(&self, wishes: Vec<wire::Wish>) -> Result<wire::Change> {
-        let request = wire::ApplyRequest {
-            wishes,
-            actor: "story".into(),
-            ..Default::default()
-        };
+        let request = wire::ApplyRequest { wishes, actor: "story".into(), ..Default::default() };
         let mut last = String::new();
         let begun = until("a change begins", WHOLE, async || {
             let place = *self.running().first().context("no node runs")?;
@@ -419,9 +384,7 @@ impl Cluster {
                 Err(status) => Err(status.into()),
             }
         });
-        begun
-            .await
-            .with_context(|| format!("{last}{}", self.stderr()))
+        begun.await.with_context(|| format!("{last}{}", self.stderr()))
     }
 
     /// Waits until a change has finished, and fails if it is cancelled. A change without an ID had nothing to do.
@@ -474,16 +437,8 @@ impl Cluster {
     /// The stderr of all nodes, for failure messages.
     pub fn stderr(&self) -> String {
         let all = self.nodes.iter().enumerate().map(|(place, node)| {
-            let runs = if node.runs() {
-                ""
-            } else {
-                ", which does not run"
-            };
-            format!(
-                "\nplace {place}, node {}{runs}:\n{}",
-                node.node(),
-                node.stderr()
-            )
+            let runs = if node.runs() { "" } else { ", which does not run" };
+            format!("\nplace {place}, node {}{runs}:\n{}", node.node(), node.stderr())
         });
         all.collect()
     }
@@ -499,21 +454,15 @@ pub fn service(url: &str) -> Result<ClusterClient<Channel>> {
 pub async fn status(service: &mut ClusterClient<Channel>) -> Result<wire::ClusterStatus> {
     let asked = service.get_status(wire::GetClusterStatusRequest {});
     let answer = tokio::time::timeout(ASK, asked).await;
-    Ok(answer
-        .context("it did not return the status of the cluster in time")??
-        .into_inner())
+    Ok(answer.context("it did not return the status of the cluster in time")??.into_inner())
 }
 
 /// A request to drain a node.
 pub fn drain(node: u64) -> wire::Wish {
-    wire::Wish {
-        wish: Some(wire::wish::Wish::Drain(node)),
-    }
+    wire::Wish { wish: Some(wire::wish::Wish::Drain(node)) }
 }
 
 /// A request to remove a node.
 pub fn remove(node: u64) -> wire::Wish {
-    wire::Wish {
-        wish: Some(wire::wish::Wish::Remove(node)),
-    }
+    wire::Wish { wish: Some(wire::wish::Wish::Remove(node)) }
 }

@@ -37,9 +37,7 @@ pub struct Log {
 /// is set.
 pub fn find_loan_file() -> Result<Option<PathBuf>> {
     let named = std::env::var_os("SOJOURN_SHARED").map(PathBuf::from);
-    let shared = named
-        .clone()
-        .unwrap_or_else(|| binary::workspace().join("../shared"));
+    let shared = named.clone().unwrap_or_else(|| binary::workspace().join("../shared"));
     let file = shared.join("data/loan.csv.gz");
     if file.is_file() {
         return Ok(Some(file));
@@ -61,24 +59,14 @@ impl Log {
                 .position(|h| h == name)
                 .with_context(|| format!("{} has no column {name}", file.display()))
         };
-        let places = [
-            column("event_id")?,
-            column("time")?,
-            column("application_id")?,
-            column("activity")?,
-        ];
+        let places =
+            [column("event_id")?, column("time")?, column("application_id")?, column("activity")?];
         let mut rows = Vec::new();
         for record in reader.records() {
             let record = record?;
             let cell = |place: usize| record.get(place).unwrap_or_default().to_owned();
             let [event, time, application, activity] = places.map(cell);
-            rows.push(Row {
-                event,
-                time,
-                application,
-                activity,
-                record,
-            });
+            rows.push(Row { event, time, application, activity, record });
         }
         Ok(Log { header, rows })
     }
@@ -89,8 +77,7 @@ impl Log {
             "the loan file is absent: put the shared folder beside the work tree, or name it with SOJOURN_SHARED",
         )?;
         let mut log = Log::read(&file)?;
-        log.rows
-            .retain(|row| spread(&row.application).is_multiple_of(parts));
+        log.rows.retain(|row| spread(&row.application).is_multiple_of(parts));
         Ok(log)
     }
 

@@ -28,15 +28,7 @@ fn compile() -> Result<Vec<u8>> {
     std::fs::write(folder.path().join("faults.c"), SOURCE)?;
     let built = Command::new("cc")
         .current_dir(folder.path())
-        .args([
-            "-shared",
-            "-fPIC",
-            "-O1",
-            "-o",
-            "faults.so",
-            "faults.c",
-            "-ldl",
-        ])
+        .args(["-shared", "-fPIC", "-O1", "-o", "faults.so", "faults.c", "-ldl"])
         .output()
         .context("cannot run the C compiler `cc`")?;
     if !built.status.success() {
@@ -62,11 +54,7 @@ impl Faults {
         let (path, control) = (folder.join("faults.so"), folder.join("faults"));
         std::fs::write(&path, library()?)?;
         let file = File::create_new(&control)?;
-        let faults = Faults {
-            library: path,
-            control,
-            file,
-        };
+        let faults = Faults { library: path, control, file };
         faults.clock(0)?;
         faults.room(None)?;
         faults.sync_fails(false)?;

@@ -112,10 +112,7 @@ impl History {
     /// A customer's identifier, or a placeholder if the number is unknown.
     pub fn name(&self, customer: usize) -> Identifier {
         let unknown = || Identifier::new("nobody", customer.to_string());
-        self.customers
-            .get(customer)
-            .cloned()
-            .unwrap_or_else(unknown)
+        self.customers.get(customer).cloned().unwrap_or_else(unknown)
     }
 }
 

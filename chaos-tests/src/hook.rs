@@ -59,10 +59,7 @@ impl Hook {
     pub async fn listen(secret: &[u8]) -> Result<Hook> {
         let listener = TcpListener::bind(("127.0.0.1", 0)).await?;
         let url = format!("http://{}/hook", listener.local_addr()?);
-        let inner = Arc::new(Mutex::new(Inner {
-            secret: secret.to_vec(),
-            ..Inner::default()
-        }));
+        let inner = Arc::new(Mutex::new(Inner { secret: secret.to_vec(), ..Inner::default() }));
         let routes = Router::new().fallback(take).with_state(inner.clone());
         let task = tokio::spawn(async move {
             // This runs until the task is aborted.
@@ -153,15 +150,8 @@ pub fn hmac_sha256(key: &[u8], message: &[u8]) -> [u8; 32] {
         block[..key.len()].copy_from_slice(key);
     }
     let padded = |pad: u8| block.map(|b| b ^ pad);
-    let inner = Sha256::new()
-        .chain_update(padded(0x36))
-        .chain_update(message)
-        .finalize();
-    Sha256::new()
-        .chain_update(padded(0x5c))
-        .chain_update(inner)
-        .finalize()
-        .into()
+    let inner = Sha256::new().chain_update(padded(0x36)).chain_update(message).finalize();
+    Sha256::new().chain_update(padded(0x5c)).chain_update(inner).finalize().into()
 }
 
 #[cfg(test)]

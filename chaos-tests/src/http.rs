@@ -43,8 +43,5 @@ pub async fn post(url: &str, headers: &[(&str, &str)], body: &str) -> Result<Ans
     tokio::time::timeout(Duration::from_secs(60), stream.read_to_string(&mut answer)).await??;
     let code = answer.split(' ').nth(1).and_then(|c| c.parse().ok());
     let body = answer.split_once("\r\n\r\n").map_or("", |(_, body)| body);
-    Ok(Answer {
-        status: code.context("no status line")?,
-        body: body.to_owned(),
-    })
+    Ok(Answer { status: code.context("no status line")?, body: body.to_owned() })
 }

@@ -25,11 +25,7 @@ use sojourn_client::{Client, ExecutionRef, Identifier, Read};
 
 /// The latest run of a customer in a journey.
 pub fn latest(customer: &Identifier, journey: &str) -> ExecutionRef {
-    ExecutionRef::Latest {
-        customer: customer.clone(),
-        journey: journey.to_owned(),
-        instance: None,
-    }
+    ExecutionRef::Latest { customer: customer.clone(), journey: journey.to_owned(), instance: None }
 }
 
 /// Reads an execution's whole timeline, oldest first. An empty `journey` selects all of the customer's entries.
@@ -63,10 +59,7 @@ pub async fn records(client: &Client, customer: &Identifier) -> Result<Vec<Timel
 /// All events of a timeline, in order.
 pub fn events(entries: &[TimelineEntry]) -> Vec<(u64, i64, event::What)> {
     let parts = entries.iter().flat_map(|e| &e.parts);
-    parts
-        .flat_map(|p| &p.events)
-        .filter_map(|e| Some((e.number, e.at, e.what.clone()?)))
-        .collect()
+    parts.flat_map(|p| &p.events).filter_map(|e| Some((e.number, e.at, e.what.clone()?))).collect()
 }
 
 /// The stages visited in a timeline, in order.

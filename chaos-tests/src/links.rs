@@ -76,8 +76,7 @@ impl Links {
                 continue;
             }
             let (cut, processes) = (self.cut.subscribe(), self.processes.clone());
-            self.proxies
-                .spawn(serve(listener, behind, place, cut, processes));
+            self.proxies.spawn(serve(listener, behind, place, cut, processes));
             return Ok(behind);
         }
         bail!("no port is free at both addresses after {TRIES} tries")
@@ -85,30 +84,23 @@ impl Links {
 
     /// Registers a node's current process ID.
     pub fn is_process(&self, place: usize, process: u32) {
-        let mut processes = self
-            .processes
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner);
+        let mut processes = self.processes.lock().unwrap_or_else(PoisonError::into_inner);
         processes.insert(place, process);
     }
 
     /// Cuts these directions, in addition to any that are already cut.
     pub fn cut(&self, directions: impl IntoIterator<Item = Direction>) {
-        self.cut
-            .send_modify(|cut| cut.extend(directions.into_iter().map(Cut::Bytes)));
+        self.cut.send_modify(|cut| cut.extend(directions.into_iter().map(Cut::Bytes)));
     }
 
     /// Silences the connections that are opened in these directions, as a firewall does. The opposite ones keep working.
     pub fn block(&self, directions: impl IntoIterator<Item = Direction>) {
-        self.cut
-            .send_modify(|cut| cut.extend(directions.into_iter().map(Cut::Calls)));
+        self.cut.send_modify(|cut| cut.extend(directions.into_iter().map(Cut::Calls)));
     }
 
     /// Cuts every link between the nodes of one side and those of the other.
     pub fn part(&self, one: &[usize], other: &[usize]) {
-        let both = one
-            .iter()
-            .flat_map(|a| other.iter().flat_map(|b| [(*a, *b), (*b, *a)]));
+        let both = one.iter().flat_map(|a| other.iter().flat_map(|b| [(*a, *b), (*b, *a)]));
         self.cut(both);
     }
 
@@ -153,11 +145,7 @@ async fn join(
     // Identifying the caller through `/proc` takes tens of milliseconds, which could delay heartbeats until healthy links time
     // out. So connect first, to fail fast if the node is dead, and read `/proc` on a blocking thread.
     let nothing_is_cut = cut.borrow().is_empty();
-    let node = if nothing_is_cut {
-        Some(TcpStream::connect(behind).await?)
-    } else {
-        None
-    };
+    let node = if nothing_is_cut { Some(TcpStream::connect(behind).await?) } else { None };
     let found = tokio::task::spawn_blocking(move || (speaker(&stream, &processes), stream));
     let (from, stream) = found.await?;
     let direction = from.map(|from| [Cut::Calls((from, to)), Cut::Bytes((from, to))]);
@@ -181,8 +169,7 @@ async fn join(
 /// Waits until a direction is not cut.
 async fn open(cut: &mut watch::Receiver<HashSet<Cut>>, direction: Option<[Cut; 2]>) -> Result<()> {
     if let Some(direction) = direction {
-        cut.wait_for(|cut| direction.iter().all(|obstacle| !cut.contains(obstacle)))
-            .await?;
+        cut.wait_for(|cut| direction.iter().all(|obstacle| !cut.contains(obstacle))).await?;
     }
     Ok(())
 }
@@ -207,10 +194,7 @@ async fn carry(
 
 /// Finds the node that opened a connection.
 fn speaker(stream: &TcpStream, processes: &Processes) -> Option<usize> {
-    let processes = processes
-        .lock()
-        .unwrap_or_else(PoisonError::into_inner)
-        .clone();
+    let processes = processes.lock().unwrap_or_else(PoisonError::into_inner).clone();
     let (SocketAddr::V4(theirs), SocketAddr::V4(ours)) =
         (stream.peer_addr().ok()?, stream.local_addr().ok()?)
     else {
@@ -296,10 +280,7 @@ mod tests {
             stream.write_all(b"b").await?;
             let silent = stream.read_exact(&mut answer);
             let silent = tokio::time::timeout(Duration::from_millis(200), silent).await;
-            assert!(
-                silent.is_err(),
-                "cut at {direction:?}, {answer:?} came through"
-            );
+            assert!(silent.is_err(), "cut at {direction:?}, {answer:?} came through");
             links.heal();
             stream.read_exact(&mut answer).await?;
             assert_eq!(&answer, b"b");

@@ -111,9 +111,7 @@ impl Books {
 
     /// The acknowledgements that arrived in a period.
     pub fn between(&self, from: Instant, until: Instant) -> impl Iterator<Item = &Ack> {
-        self.acks
-            .iter()
-            .filter(move |a| (from..until).contains(&a.at))
+        self.acks.iter().filter(move |a| (from..until).contains(&a.at))
     }
 
     /// Acknowledgements per second in a period.
@@ -136,10 +134,7 @@ impl Books {
             shards
         };
         let end = shards.iter().map(|shard| (*shard, until));
-        let all = acks
-            .iter()
-            .filter(|a| a.at < until)
-            .map(|a| (a.shard, a.at));
+        let all = acks.iter().filter(|a| a.at < until).map(|a| (a.shard, a.at));
         for (shard, at) in all.chain(end) {
             let before = last.insert(shard, at).unwrap_or(at);
             if at >= from {
@@ -151,9 +146,7 @@ impl Books {
 
     /// The highest latency among the signals acknowledged in a period, measured from their scheduled time.
     pub fn slowest(&self, from: Instant, until: Instant) -> Option<Duration> {
-        self.between(from, until)
-            .map(|a| a.at.duration_since(a.due))
-            .max()
+        self.between(from, until).map(|a| a.at.duration_since(a.due)).max()
     }
 }
 
@@ -170,11 +163,7 @@ impl Load {
                 Pace::InFlight(count) => closed(&client, &plan, count, &kept, stopped).await,
             }
         });
-        Load {
-            books,
-            stop,
-            running,
-        }
+        Load { books, stop, running }
     }
 
     /// Inspects the results so far.
@@ -191,9 +180,7 @@ impl Load {
     pub async fn finish(mut self) -> Result<Books> {
         self.stop.send_replace(true);
         (&mut self.running).await.context("the load's task")??;
-        Ok(std::mem::take(
-            &mut *self.books.lock().unwrap_or_else(PoisonError::into_inner),
-        ))
+        Ok(std::mem::take(&mut *self.books.lock().unwrap_or_else(PoisonError::into_inner)))
     }
 }
 
@@ -280,24 +267,10 @@ mod tests {
     fn gaps_are_measured_per_shard() {
         let begun = Instant::now();
         let at = |ms: u64| begun + Duration::from_millis(ms);
-        let ack = |(shard, ms): (u32, u64)| Ack {
-            shard,
-            due: at(ms.saturating_sub(5)),
-            at: at(ms),
-        };
-        let acks = [
-            (0, 10),
-            (1, 10),
-            (0, 20),
-            (1, 20),
-            (0, 400),
-            (1, 900),
-            (0, 950),
-        ];
-        let books = Books {
-            acks: acks.into_iter().map(ack).collect(),
-            ..Books::default()
-        };
+        let ack =
+            |(shard, ms): (u32, u64)| Ack { shard, due: at(ms.saturating_sub(5)), at: at(ms) };
+        let acks = [(0, 10), (1, 10), (0, 20), (1, 20), (0, 400), (1, 900), (0, 950)];
+        let books = Books { acks: acks.into_iter().map(ack).collect(), ..Books::default() };
         let gap = |from, until| {
             let longest = books.longest_gap(at(from), at(until));
             longest.map(|(gap, shard)| (gap.as_millis() as u64, shard))

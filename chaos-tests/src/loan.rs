@@ -57,12 +57,7 @@ impl Part {
         let folder = tempfile::tempdir()?;
         let file = folder.path().join("part.csv");
         log.write(&file)?;
-        Ok(Part {
-            expected: Expected::of(&log.rows)?,
-            rows: log.rows,
-            file,
-            _folder: folder,
-        })
+        Ok(Part { expected: Expected::of(&log.rows)?, rows: log.rows, file, _folder: folder })
     }
 
     /// Picks a random row in the first two thirds of the file.
@@ -74,21 +69,14 @@ impl Part {
 /// Publishes the loan journey, which is then live on every shard.
 pub async fn publish(cli: &Cli) -> Result<()> {
     let output = cli.run(["journey", "publish", JOURNEY]).await?;
-    ensure!(
-        output.status.success(),
-        "publish: {}",
-        String::from_utf8_lossy(&output.stderr)
-    );
+    ensure!(output.status.success(), "publish: {}", String::from_utf8_lossy(&output.stderr));
     Ok(())
 }
 
 /// Builds the command that imports the rows in file order.
 pub fn import(cli: &Cli, file: &Path, patience: &str) -> Result<Command> {
     let mut command = cli.command(["--json", "signal", "import"])?;
-    command
-        .arg(file)
-        .args(["--map", MAP, "--patience", patience])
-        .args(["--order", "file"]);
+    command.arg(file).args(["--map", MAP, "--patience", patience]).args(["--order", "file"]);
     Ok(command)
 }
 
@@ -102,11 +90,7 @@ pub async fn import_whole(cli: &Cli, file: &Path) -> Result<serde_json::Value> {
 /// Checks an import summary against the oracle. `of` is `fates`, or `first_fates`, in which a duplicate counts as its original
 /// outcome.
 pub fn check_fates(summary: &serde_json::Value, of: &str, expected: &Expected) -> Result<()> {
-    ensure!(
-        summary["failed"] == 0,
-        "rows failed: {}",
-        summary["failures"]
-    );
+    ensure!(summary["failed"] == 0, "rows failed: {}", summary["failures"]);
     let table = match of {
         "fates" => &expected.fates,
         "first_fates" => &expected.first_fates,
@@ -115,10 +99,7 @@ pub fn check_fates(summary: &serde_json::Value, of: &str, expected: &Expected) -
     let counts = summary[of].as_object().context("a summary has counts")?;
     for (fate, count) in counts {
         let want = table.get(fate).copied().unwrap_or_default();
-        ensure!(
-            *count == want,
-            "{of}: {fate} is {count}, the table gives {want}"
-        );
+        ensure!(*count == want, "{of}: {fate} is {count}, the table gives {want}");
     }
     let sum: u64 = counts.values().filter_map(serde_json::Value::as_u64).sum();
     ensure!(
@@ -143,31 +124,16 @@ pub fn check_again(summary: &serde_json::Value, expected: &Expected) -> Result<(
 
 /// Checks a report against the oracle. Counts must be exact, means within 1 ms and medians within 1%.
 pub fn check_report(report: &serde_json::Value, expected: &Expected) -> Result<()> {
-    ensure!(
-        report["journey"] == "loan",
-        "the report is of {}",
-        report["journey"]
-    );
-    ensure!(
-        report["started"] == expected.fate("started"),
-        "started: {}",
-        report["started"]
-    );
-    ensure!(
-        report["moves"] == expected.fate("moved"),
-        "moves: {}",
-        report["moves"]
-    );
+    ensure!(report["journey"] == "loan", "the report is of {}", report["journey"]);
+    ensure!(report["started"] == expected.fate("started"), "started: {}", report["started"]);
+    ensure!(report["moves"] == expected.fate("moved"), "moves: {}", report["moves"]);
     let ended: u64 = expected.outcomes.values().sum();
     ensure!(
         report["active"] == expected.applications.len() as u64 - ended,
         "active: {}",
         report["active"]
     );
-    ensure!(
-        report["incidents"] == 0 && report["overrides"] == 0,
-        "{report}"
-    );
+    ensure!(report["incidents"] == 0 && report["overrides"] == 0, "{report}");
     let stages = report["stages"].as_array().context("a report has stages")?;
     let mut names: Vec<&str> = stages.iter().filter_map(|s| s["stage"].as_str()).collect();
     names.sort_unstable();
@@ -187,31 +153,20 @@ pub fn check_report(report: &serde_json::Value, expected: &Expected) -> Result<(
             count(&expected.entered)
         );
         let Some((low, high)) = expected.median(name) else {
-            ensure!(
-                stage["mean_seconds"].is_null(),
-                "no customer left {name}: {stage}"
-            );
+            ensure!(stage["mean_seconds"].is_null(), "no customer left {name}: {stage}");
             continue;
         };
         let mean = stage["mean_seconds"].as_f64().context("a mean")?;
         let median = stage["median_seconds"].as_f64().context("a median")?;
         let exact = expected.mean(name).context("a mean")?;
-        ensure!(
-            (mean - exact).abs() <= 0.001,
-            "{name}: mean {mean}, the table gives {exact}"
-        );
+        ensure!((mean - exact).abs() <= 0.001, "{name}: mean {mean}, the table gives {exact}");
         ensure!(
             median >= low * 0.99 && median <= high * 1.01,
             "{name}: median {median}, the table gives {low} to {high}"
         );
     }
-    let outcomes = report["outcomes"]
-        .as_array()
-        .context("a report has outcomes")?;
-    ensure!(
-        outcomes.len() == expected.outcomes.len(),
-        "outcomes: {outcomes:?}"
-    );
+    let outcomes = report["outcomes"].as_array().context("a report has outcomes")?;
+    ensure!(outcomes.len() == expected.outcomes.len(), "outcomes: {outcomes:?}");
     for ((outcome, stage), count) in &expected.outcomes {
         let found = outcomes.iter().any(|o| {
             o["status"] == "completed"
@@ -223,9 +178,8 @@ pub fn check_report(report: &serde_json::Value, expected: &Expected) -> Result<(
     }
     let flows = report["flows"].as_array().context("a report has flows")?;
     for ((from, to), count) in &expected.flows {
-        let found = flows
-            .iter()
-            .any(|f| f["from"] == *from && f["to"] == *to && f["count"] == *count);
+        let found =
+            flows.iter().any(|f| f["from"] == *from && f["to"] == *to && f["count"] == *count);
         ensure!(found, "{count} moved from {from} to {to}: {flows:?}");
     }
     Ok(())
@@ -279,25 +233,17 @@ pub async fn check_stage_paths(cli: &Cli, expected: &Expected) -> Result<()> {
         });
         rows.collect()
     };
-    for (report, wanted) in [
-        ("activities", &expected.entered),
-        ("end_activities", &expected.here),
-    ] {
+    for (report, wanted) in [("activities", &expected.entered), ("end_activities", &expected.here)]
+    {
         let got = counted(&found[report]);
-        ensure!(
-            got == *wanted,
-            "{report}: {got:?}, the table gives {wanted:?}"
-        );
+        ensure!(got == *wanted, "{report}: {got:?}, the table gives {wanted:?}");
     }
     let edges = found["dfg"].as_array().context("a list of edges")?;
     let text = |value: &serde_json::Value| value.as_str().unwrap_or_default().to_owned();
     let flows: BTreeMap<(String, String), u64> = edges
         .iter()
         .map(|edge| {
-            (
-                (text(&edge["from"]), text(&edge["to"])),
-                edge["n"].as_u64().unwrap_or_default(),
-            )
+            ((text(&edge["from"]), text(&edge["to"])), edge["n"].as_u64().unwrap_or_default())
         })
         .collect();
     ensure!(
@@ -308,22 +254,13 @@ pub async fn check_stage_paths(cli: &Cli, expected: &Expected) -> Result<()> {
     for (stage, stays) in expected.path_stays() {
         let sum: i64 = stays.iter().sum();
         let dwell = &found["dwell_until_next"][stage];
-        let near = dwell["sum"]
-            .as_f64()
-            .is_some_and(|s| (s - sum as f64 / 1e6).abs() < 1.0);
-        ensure!(
-            dwell["n"] == stays.len() && near,
-            "in {stage}: {dwell}, the table gives {sum} µs"
-        );
+        let near = dwell["sum"].as_f64().is_some_and(|s| (s - sum as f64 / 1e6).abs() < 1.0);
+        ensure!(dwell["n"] == stays.len() && near, "in {stage}: {dwell}, the table gives {sum} µs");
     }
     // Filtering executions by transition must agree too.
     let went = |from: &str, to: &str| {
         let all = expected.applications.values();
-        let so = all.filter(|stays| {
-            stays
-                .windows(2)
-                .any(|two| two[0].0 == from && two[1].0 == to)
-        });
+        let so = all.filter(|stays| stays.windows(2).any(|two| two[0].0 == from && two[1].0 == to));
         so.count()
     };
     if let Some(((from, to), _)) = expected.flows.iter().max_by_key(|(_, times)| **times) {
@@ -364,10 +301,7 @@ pub async fn check_places(client: &Client, expected: &Expected, every: usize) ->
     ensure!(!customers.is_empty(), "no customer was looked at");
     for (stage, count) in &expected.here {
         let there = found.executions.iter().filter(|e| e.1 == *stage).count();
-        ensure!(
-            there as u64 == *count,
-            "{there} are listed in {stage}, the table gives {count}"
-        );
+        ensure!(there as u64 == *count, "{there} are listed in {stage}, the table gives {count}");
     }
     let ended: u64 = expected.outcomes.values().sum();
     let done = found.executions.iter().filter(|e| e.3 == Status::Completed);

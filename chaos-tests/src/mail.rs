@@ -35,9 +35,7 @@ impl Mail {
     pub fn header(&self, name: &str) -> String {
         let parsed = mailparse::parse_headers(self.raw.as_bytes());
         let value = parsed.ok().and_then(|(headers, _)| {
-            let found = headers
-                .iter()
-                .find(|h| h.get_key_ref().eq_ignore_ascii_case(name));
+            let found = headers.iter().find(|h| h.get_key_ref().eq_ignore_ascii_case(name));
             found.map(mailparse::MailHeader::get_value)
         });
         value.unwrap_or_default()
@@ -98,11 +96,7 @@ impl MailRelay {
                 tokio::spawn(talk(stream, shared.clone()));
             }
         });
-        Ok(MailRelay {
-            address,
-            inner,
-            task,
-        })
+        Ok(MailRelay { address, inner, task })
     }
 
     fn inner(&self) -> MutexGuard<'_, Inner> {
@@ -126,9 +120,7 @@ impl MailRelay {
 
     /// Like [`MailRelay::refuse`], but at any step. Only the empty prefix matches at [`Step::Sender`].
     pub fn refuse_at(&self, step: Step, prefix: &str, reply: &str) {
-        self.inner()
-            .refused
-            .push((step, prefix.to_owned(), reply.to_owned()));
+        self.inner().refused.push((step, prefix.to_owned(), reply.to_owned()));
     }
 
     /// Closes each connection after its first message.
@@ -209,9 +201,7 @@ async fn talk(mut stream: TcpStream, inner: Arc<Mutex<Inner>>) -> Result<()> {
                 lock().greetings.push(rest.to_owned());
                 "250-relay\r\n250 8BITMIME".to_owned()
             }
-            "MAIL" => refusal(Step::Sender, "")
-                .await
-                .unwrap_or_else(|| "250 fine".to_owned()),
+            "MAIL" => refusal(Step::Sender, "").await.unwrap_or_else(|| "250 fine".to_owned()),
             "RCPT" => {
                 let address = rest.trim_start_matches("TO:").trim_matches(['<', '>']);
                 address.clone_into(&mut mail.to);

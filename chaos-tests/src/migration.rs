@@ -198,10 +198,7 @@ async fn migrate(
         Ok((done * 5 >= all * 2).then_some(done))
     })
     .await?;
-    ensure!(
-        done < all,
-        "the batch ended before the kill: lower its rate"
-    );
+    ensure!(done < all, "the batch ended before the kill: lower its rate");
     let killed = Instant::now();
     cluster.kill(victim)?;
     let ended = async {
@@ -210,10 +207,7 @@ async fn migrate(
     };
     let ((batch, ended), ()) = tokio::try_join!(ended, cluster.again(victim))?;
     let done = batch.counts.unwrap_or_default().done;
-    ensure!(
-        batch.state() == BatchState::Completed && done == all,
-        "{batch:?}"
-    );
+    ensure!(batch.state() == BatchState::Completed && done == all, "{batch:?}");
     Ok((killed, ended))
 }
 
@@ -221,11 +215,7 @@ async fn check(client: &Client, number: usize, pings: usize) -> Result<()> {
     // The restarted node may still be taking back its shards.
     let entries = until("the timeline is read", PATIENCE, async || {
         match timeline(client, &customer(number), "trial").await {
-            Err(error)
-                if error
-                    .downcast_ref::<Error>()
-                    .is_some_and(Error::is_retryable) =>
-            {
+            Err(error) if error.downcast_ref::<Error>().is_some_and(Error::is_retryable) => {
                 Ok(None)
             }
             entries => entries.map(Some),
@@ -252,9 +242,6 @@ async fn check(client: &Client, number: usize, pings: usize) -> Result<()> {
         "the timer for {due} was not kept: {timers:?}"
     );
     let expected = sojourn_client::wire::value::Kind::Int64(i64::try_from(pings)?);
-    ensure!(
-        counted == Some(expected),
-        "{pings} signals were sent, but {counted:?} were counted"
-    );
+    ensure!(counted == Some(expected), "{pings} signals were sent, but {counted:?} were counted");
     Ok(())
 }

@@ -28,11 +28,8 @@ const TRANSITIONS: &[(&str, &str, &str)] = &[
     ("offer_returned", "A_CANCELLED", "cancelled"),
 ];
 /// The end stages and their outcomes.
-const ENDS: &[(&str, &str)] = &[
-    ("approved", "converted"),
-    ("declined", "lost"),
-    ("cancelled", "lost"),
-];
+const ENDS: &[(&str, &str)] =
+    &[("approved", "converted"), ("declined", "lost"), ("cancelled", "lost")];
 /// The entry event and the first stage.
 const ENTRY: (&str, &str) = ("A_SUBMITTED", "submitted");
 
@@ -117,15 +114,10 @@ impl Expected {
             return Ok("no_match");
         };
         if outcome_of(&stage).is_some() {
-            return Ok(if row.activity == begin {
-                "refused"
-            } else {
-                "ended"
-            });
+            return Ok(if row.activity == begin { "refused" } else { "ended" });
         }
-        let transition = TRANSITIONS
-            .iter()
-            .find(|(from, on, _)| *from == stage && *on == row.activity);
+        let transition =
+            TRANSITIONS.iter().find(|(from, on, _)| *from == stage && *on == row.activity);
         let Some((_, _, to)) = transition else {
             return Ok("unmatched");
         };
@@ -147,10 +139,8 @@ impl Expected {
 
     /// The sorted names of all stages, including end stages.
     pub fn stages() -> Vec<&'static str> {
-        let mut names: Vec<&str> = TRANSITIONS
-            .iter()
-            .flat_map(|(from, _, to)| [*from, *to])
-            .collect();
+        let mut names: Vec<&str> =
+            TRANSITIONS.iter().flat_map(|(from, _, to)| [*from, *to]).collect();
         names.sort_unstable();
         names.dedup();
         names

@@ -90,15 +90,9 @@ impl Auditor {
             bail!("{wrong} ({} such)", seen.wrong.len());
         }
         if seen.claims.is_empty() {
-            bail!(
-                "no node was seen to own anything in {} answers",
-                seen.answers
-            );
+            bail!("no node was seen to own anything in {} answers", seen.answers);
         }
-        Ok(Audit {
-            answers: seen.answers,
-            terms: seen.claims.len(),
-        })
+        Ok(Audit { answers: seen.answers, terms: seen.claims.len() })
     }
 }
 
@@ -106,9 +100,7 @@ impl OwnerObservations {
     /// Records a claim to a shard and term, from a request that was sent at `asked`.
     fn claims(&mut self, of: (u32, u64), node: u64, asked: Instant) {
         let claims = self.claims.entry(of).or_default();
-        let higher = claims
-            .iter()
-            .find(|(other, first)| **other > node && **first < asked);
+        let higher = claims.iter().find(|(other, first)| **other > node && **first < asked);
         if let Some((other, _)) = higher {
             self.wrong.push(format!(
                 "node {node} claimed to own shard {} in term {} after node {other} had claimed it",

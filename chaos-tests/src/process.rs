@@ -48,11 +48,7 @@ impl Addresses {
         let [a, b, c] = rand::random::<[u8; 3]>();
         // Avoid 127.0/16, which other programs use.
         let any = SocketAddr::from(([127, a.max(1), b, c.clamp(1, 254)], 0));
-        Addresses {
-            grpc: any,
-            http: any,
-            peer: any,
-        }
+        Addresses { grpc: any, http: any, peer: any }
     }
 }
 
@@ -168,9 +164,7 @@ impl Drop for LiveProcess {
 impl Server {
     /// Creates a stopped server with an empty data directory.
     pub fn new(setup: Setup) -> Result<Server> {
-        let folder = tempfile::Builder::new()
-            .prefix("sojourn-chaos-")
-            .tempdir()?;
+        let folder = tempfile::Builder::new().prefix("sojourn-chaos-").tempdir()?;
         let faults = setup.faults.then(|| Faults::none(folder.path()));
         Ok(Server {
             addresses: setup.addresses.unwrap_or_else(Addresses::free),
@@ -205,10 +199,7 @@ impl Server {
             bail!("the server runs already");
         }
         let (child, startup) = self.spawn()?;
-        self.running = Some(LiveProcess {
-            child,
-            startup: Some(startup),
-        });
+        self.running = Some(LiveProcess { child, startup: Some(startup) });
         Ok(())
     }
 
@@ -294,20 +285,12 @@ impl Server {
     }
 
     fn spawn(&self) -> Result<(Child, oneshot::Receiver<Startup>)> {
-        let mut child = self
-            .command()?
-            .spawn()
-            .context("the server cannot be started")?;
-        let stderr = child
-            .stderr
-            .take()
-            .context("its standard error is a pipe")?;
+        let mut child = self.command()?.spawn().context("the server cannot be started")?;
+        let stderr = child.stderr.take().context("its standard error is a pipe")?;
         let (sender, startup) = oneshot::channel();
         let kept = self.stderr.clone();
-        let mut whole = std::fs::File::options()
-            .create(true)
-            .append(true)
-            .open(self.stderr_file())?;
+        let mut whole =
+            std::fs::File::options().create(true).append(true).open(self.stderr_file())?;
         std::thread::spawn(move || {
             let mut sender = Some(sender);
             let mut found = None;
@@ -343,9 +326,7 @@ impl Server {
 
     /// The server's fault injector. Fails unless the setup enables faults.
     pub fn faults(&self) -> Result<&Faults> {
-        self.faults
-            .as_ref()
-            .context("the server was set up without faults")
+        self.faults.as_ref().context("the server was set up without faults")
     }
 
     /// Keeps the server's directory for debugging, and returns its path.
@@ -401,9 +382,7 @@ impl Server {
 
     /// A client that connects lazily, and waits for the server until each call's deadline.
     pub fn client(&self) -> Result<Client> {
-        Ok(Client::builder(self.url())
-            .deadline(Duration::from_secs(20))
-            .connect_lazy()?)
+        Ok(Client::builder(self.url()).deadline(Duration::from_secs(20)).connect_lazy()?)
     }
 
     pub fn http_address(&self) -> SocketAddr {
@@ -431,12 +410,8 @@ impl Server {
     /// Reads a metric that has no labels.
     pub async fn gauge(&self, name: &str) -> Result<u64> {
         let (_, metrics) = self.http("/metrics").await?;
-        let value = metrics
-            .lines()
-            .find_map(|line| line.strip_prefix(name)?.strip_prefix(' '));
-        Ok(value
-            .with_context(|| format!("there is no metric {name}"))?
-            .parse()?)
+        let value = metrics.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(' '));
+        Ok(value.with_context(|| format!("there is no metric {name}"))?.parse()?)
     }
 
     /// Waits until at most this many customers are still in memory.
@@ -450,9 +425,7 @@ impl Server {
 
     /// Whether the process is still alive.
     pub fn lives(&mut self) -> bool {
-        self.running
-            .as_mut()
-            .is_some_and(|r| matches!(r.child.try_wait(), Ok(None)))
+        self.running.as_mut().is_some_and(|r| matches!(r.child.try_wait(), Ok(None)))
     }
 
     /// Sends SIGKILL, and waits for the process to exit.
@@ -481,9 +454,7 @@ impl Server {
     fn signal(&self, name: &str) -> Result<()> {
         let process = self.process().context("the server does not run")?;
         // The standard library can send only SIGKILL, and the shell's built-in `kill` is always available.
-        let sent = Command::new("sh")
-            .args(["-c", &format!("kill -{name} {process}")])
-            .status()?;
+        let sent = Command::new("sh").args(["-c", &format!("kill -{name} {process}")]).status()?;
         if !sent.success() {
             bail!("SIG{name} could not be sent: {sent}");
         }
@@ -493,11 +464,9 @@ impl Server {
     /// Waits up to `within` for the process to exit.
     pub async fn ended(&mut self, within: Duration) -> Result<ExitStatus> {
         let running = self.running.as_mut().context("the server does not run")?;
-        let status = until("the server ends", within, async || {
-            Ok(running.child.try_wait()?)
-        })
-        .await
-        .with_context(|| format!("its output:\n{}", self.stderr.text()))?;
+        let status = until("the server ends", within, async || Ok(running.child.try_wait()?))
+            .await
+            .with_context(|| format!("its output:\n{}", self.stderr.text()))?;
         self.running = None;
         Ok(status)
     }

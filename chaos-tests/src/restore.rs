@@ -9,12 +9,7 @@ pub async fn restored(from: &str, setup: Setup) -> Result<(Server, Value)> {
     let mut server = Server::new(setup)?;
     let summary = server
         .commands()
-        .json(&[
-            "restore",
-            from,
-            "--data",
-            &server.data().display().to_string(),
-        ])
+        .json(&["restore", from, "--data", &server.data().display().to_string()])
         .await?;
     server.launch()?;
     server.listening().await?;
@@ -36,9 +31,6 @@ pub async fn has_hashes_of(server: &Server, backup: &Value) -> Result<()> {
         .flatten()
         .filter_map(|shard| shard["hash"].as_str())
         .collect();
-    ensure!(
-        found == stated && !found.is_empty(),
-        "restored {found:?}, stated {stated:?}"
-    );
+    ensure!(found == stated && !found.is_empty(), "restored {found:?}, stated {stated:?}");
     Ok(())
 }

@@ -164,12 +164,7 @@ impl Simulation {
 
     fn start(&mut self, id: NodeId) -> Result<()> {
         let takes = self.plan.write_takes;
-        let peers = self
-            .nodes
-            .keys()
-            .copied()
-            .filter(|other| *other != id)
-            .collect();
+        let peers = self.nodes.keys().copied().filter(|other| *other != id).collect();
         match self.nodes.get_mut(&id) {
             Some(node) if !node.runs() => {
                 if self.plan.clock_jumps > 0 {
@@ -267,9 +262,7 @@ impl Simulation {
             node.delay_writes(0);
         }
         if let Some(common) = &self.common {
-            common
-                .calm
-                .store(true, std::sync::atomic::Ordering::Relaxed);
+            common.calm.store(true, std::sync::atomic::Ordering::Relaxed);
         }
         if self.plan.commands > 0 {
             self.resumes = shards::RESUMES * self.plan.shards * self.customers(self.now);
@@ -283,12 +276,8 @@ impl Simulation {
 
     /// Restarts the nodes that would have exited after a disk error.
     fn restart_failed(&mut self) -> Result<()> {
-        let failed: Vec<NodeId> = self
-            .nodes
-            .values()
-            .filter(|n| n.has_failed())
-            .map(|n| n.id)
-            .collect();
+        let failed: Vec<NodeId> =
+            self.nodes.values().filter(|n| n.has_failed()).map(|n| n.id).collect();
         for id in failed {
             if let Some(node) = self.nodes.get_mut(&id) {
                 node.crash(&mut self.dice);

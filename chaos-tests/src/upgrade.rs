@@ -34,15 +34,12 @@ stages:
 /// # Errors
 /// A step fails, replicas differ, a signal is lost or applied twice, or the old binary still opens a folder at the end.
 pub async fn roll(cluster: &mut Cluster) -> Result<()> {
-    let old = cluster
-        .initial_binary()
-        .context("no binary to upgrade from")?;
+    let old = cluster.initial_binary().context("no binary to upgrade from")?;
     let old = old.to_owned();
     let cli = cluster.commands();
     cli.ends(0, &["cluster", "upgrade", "--check"]).await?;
-    let client = Client::builder(cluster.seeds())
-        .deadline(Duration::from_secs(60))
-        .connect_lazy()?;
+    let client =
+        Client::builder(cluster.seeds()).deadline(Duration::from_secs(60)).connect_lazy()?;
     for journey in [load::JOURNEY, ACTIONS] {
         client.publish(journey, "upgrade").await?;
     }
@@ -74,10 +71,7 @@ pub async fn roll(cluster: &mut Cluster) -> Result<()> {
     restart(cluster, place, None).await?;
 
     let finished = cli.json(&["cluster", "upgrade", "--finish"]).await?;
-    ensure!(
-        finished["level"] == NEWEST_LEVEL && finished["changed"] == true,
-        "{finished}"
-    );
+    ensure!(finished["level"] == NEWEST_LEVEL && finished["changed"] == true, "{finished}");
     for place in 0..cluster.places() {
         cluster.stop(place).await?;
         cluster.set_binary(place, Some(&old));
@@ -137,16 +131,10 @@ async fn old_binary_restores_a_backup(cluster: &Cluster, old: &Path) -> Result<(
 /// Checks that every signal was acknowledged, and that each moved its customer exactly once.
 async fn check_load(client: &Client, load: Load) -> Result<()> {
     let books = load.finish().await?;
-    ensure!(
-        books.failed.is_empty(),
-        "signals failed: {:?}",
-        books.failed
-    );
+    ensure!(books.failed.is_empty(), "signals failed: {:?}", books.failed);
     for (number, acknowledged) in books.of {
         let customer = load::customer("upgrade", number);
-        let found = client
-            .get(&latest(&customer, "load"), Read::default())
-            .await?;
+        let found = client.get(&latest(&customer, "load"), Read::default()).await?;
         let execution = found.execution.context("the response has no execution")?;
         let visits = u64::from(execution.visit);
         ensure!(

@@ -19,21 +19,16 @@ pub fn unlike_layout(status: &wire::ClusterStatus) -> Vec<String> {
 
 /// Returns the first reason why the cluster is not healthy with `active` nodes, if there is one.
 pub fn missing(status: &wire::ClusterStatus, active: usize) -> Option<String> {
-    let change = status.change.as_ref().filter(|c| {
-        matches!(
-            c.state(),
-            wire::ChangeState::Running | wire::ChangeState::Paused
-        )
-    });
+    let change = status
+        .change
+        .as_ref()
+        .filter(|c| matches!(c.state(), wire::ChangeState::Running | wire::ChangeState::Paused));
     if let Some(change) = change {
         return Some(format!("change {change:?} is under way"));
     }
     let state = |n: &wire::NodeStatus| n.info.as_ref().map(wire::NodeInfo::state);
-    let there: Vec<_> = status
-        .nodes
-        .iter()
-        .filter(|n| state(n) == Some(wire::NodeState::Active))
-        .collect();
+    let there: Vec<_> =
+        status.nodes.iter().filter(|n| state(n) == Some(wire::NodeState::Active)).collect();
     if there.len() != active {
         return Some(format!("{} nodes are active, not {active}", there.len()));
     }
@@ -42,10 +37,7 @@ pub fn missing(status: &wire::ClusterStatus, active: usize) -> Option<String> {
     }
     let voters = active.min(VOTERS);
     if status.catalog_voters.len() < voters {
-        return Some(format!(
-            "only nodes {:?} vote in the catalog",
-            status.catalog_voters
-        ));
+        return Some(format!("only nodes {:?} vote in the catalog", status.catalog_voters));
     }
     status.shards.iter().find_map(|shard| {
         let members: BTreeSet<u64> = shard.voters.iter().copied().collect();

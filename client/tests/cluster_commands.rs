@@ -8,10 +8,7 @@ async fn run(server: &Server, line: &str) -> (Exit, String, String) {
     let (mut output, captured) = Output::captured();
     let url = server.url();
     let words = ["sojourn", "cluster"].into_iter();
-    let words = words
-        .chain(line.split_whitespace())
-        .chain(["--server", &url])
-        .map(str::to_owned);
+    let words = words.chain(line.split_whitespace()).chain(["--server", &url]).map(str::to_owned);
     let exit = match Standalone::run(words, &mut output).await {
         Ok(exit) => exit,
         Err(usage) => panic!("{line}: {usage}"),
@@ -44,11 +41,7 @@ async fn status_nodes_and_shards_say_whose_view_they_are() {
         node: 2,
         at: 1_795_348_803_000_000,
         nodes: vec![v1::NodeStatus {
-            info: Some(v1::NodeInfo {
-                id: 2,
-                grpc: "127.0.0.1:7410".into(),
-                ..Default::default()
-            }),
+            info: Some(v1::NodeInfo { id: 2, grpc: "127.0.0.1:7410".into(), ..Default::default() }),
             reachable: true,
             ..Default::default()
         }],
@@ -76,10 +69,7 @@ async fn status_nodes_and_shards_say_whose_view_they_are() {
     }
     let (_, data, _) = run(&server, "status --json").await;
     let status = json(&data);
-    assert_eq!(
-        (&status["node"], &status["at"]),
-        (&2.into(), &"2026-11-22T12:00:03Z".into())
-    );
+    assert_eq!((&status["node"], &status["at"]), (&2.into(), &"2026-11-22T12:00:03Z".into()));
     assert_eq!(status["shards"][0]["owner"], serde_json::Value::Null);
     assert_eq!(status["shards"][0]["troubles"][0], "without owner");
     assert_eq!(status["change"], serde_json::Value::Null);
@@ -90,23 +80,14 @@ async fn wishes_arrive_as_they_were_typed() {
     let world = World::faultless();
     let server = Server::start(&world);
     let cases = [
-        (
-            "plan --remove 4 --drain 2 --drain 3",
-            "plan drain(2), drain(3), removeunused(4)",
-        ),
+        ("plan --remove 4 --drain 2 --drain 3", "plan drain(2), drain(3), removeunused(4)"),
         (
             "apply --activate 5 --actor ada --reason upgrade --expected-layout 7",
             "apply activate(5) by ada for \"upgrade\" on 7",
         ),
         ("drain 2 --actor ada", "apply drain(2) by ada for \"\" on 0"),
-        (
-            "remove 2 --actor ada",
-            "apply removeunused(2) by ada for \"\" on 0",
-        ),
-        (
-            "activate 2 --actor ada",
-            "apply activate(2) by ada for \"\" on 0",
-        ),
+        ("remove 2 --actor ada", "apply removeunused(2) by ada for \"\" on 0"),
+        ("activate 2 --actor ada", "apply activate(2) by ada for \"\" on 0"),
         ("transfer 3 --to 2 --actor ada", "transfer 3 to 2 by ada"),
         ("verify --shard 1 --shard 2", "verify [1, 2]"),
     ];
@@ -125,11 +106,7 @@ async fn wishes_arrive_as_they_were_typed() {
         assert_eq!(exit == Exit::No, no, "{line}: {talk}");
     }
     world.state().admin.changes = [change(v1::ChangeState::Paused, 1)].into();
-    for (word, kind) in [
-        ("pause", "PAUSE"),
-        ("resume", "RESUME"),
-        ("cancel", "CANCEL"),
-    ] {
+    for (word, kind) in [("pause", "PAUSE"), ("resume", "RESUME"), ("cancel", "CANCEL")] {
         let (exit, _, talk) = run(&server, &format!("{word} ch-1 --actor ada")).await;
         assert_eq!(exit, Exit::Done);
         assert!(talk.contains("change ch-1 (rebalance) is paused, 1 of 4 moves"));
@@ -143,27 +120,16 @@ async fn a_change_is_followed_until_it_has_ended() {
     use v1::ChangeState as S;
     for (last, exit) in [(S::Done, Exit::Done), (S::Cancelled, Exit::No)] {
         let world = World::faultless();
-        world.state().admin.changes = [
-            change(S::Running, 0),
-            change(S::Running, 3),
-            change(last, 4),
-        ]
-        .into();
+        world.state().admin.changes =
+            [change(S::Running, 0), change(S::Running, 3), change(last, 4)].into();
         let server = Server::start(&world);
         let (ended, data, talk) = run(&server, "drain 2 --wait").await;
         assert_eq!((ended, data.as_str()), (exit, "ch-1\n"), "{talk}");
         let lines: Vec<&str> = talk.lines().collect();
-        let word = if exit == Exit::Done {
-            "done"
-        } else {
-            "cancelled"
-        };
+        let word = if exit == Exit::Done { "done" } else { "cancelled" };
         assert_eq!(
             lines[lines.len() - 2..],
-            [
-                "running: 3 of 4 moves done",
-                &format!("{word}: 4 of 4 moves done")
-            ],
+            ["running: 3 of 4 moves done", &format!("{word}: 4 of 4 moves done")],
             "{talk}"
         );
     }
@@ -181,11 +147,7 @@ async fn a_change_that_another_followed_has_an_unknown_end() {
         [change(v1::ChangeState::Running, 0), later.clone(), later].into();
     let server = Server::start(&world);
     world.get_status();
-    world
-        .state()
-        .admin
-        .changes
-        .push_front(change(v1::ChangeState::Running, 0));
+    world.state().admin.changes.push_front(change(v1::ChangeState::Running, 0));
     let (exit, _, talk) = run(&server, "apply --wait").await;
     assert_eq!(exit, Exit::Unknown, "{talk}");
     assert!(talk.contains("ch-2 started after it"), "{talk}");
@@ -196,15 +158,9 @@ async fn what_is_refused_ends_with_1_and_what_is_in_doubt_with_3() {
     let world = World::faultless();
     let server = Server::start(&world);
     let refusals = [
-        (
-            tonic::Status::failed_precondition("node 2 holds the last replica of shard 4"),
-            Exit::No,
-        ),
+        (tonic::Status::failed_precondition("node 2 holds the last replica of shard 4"), Exit::No),
         (tonic::Status::not_found("no node has the id 9"), Exit::No),
-        (
-            tonic::Status::deadline_exceeded("no majority has confirmed it in time"),
-            Exit::Unknown,
-        ),
+        (tonic::Status::deadline_exceeded("no majority has confirmed it in time"), Exit::Unknown),
     ];
     for (refusal, expected) in refusals {
         let text = refusal.message().to_owned();
@@ -222,11 +178,7 @@ async fn what_is_refused_ends_with_1_and_what_is_in_doubt_with_3() {
 async fn a_difference_ends_with_1_and_equality_with_0() {
     let world = World::faultless();
     let server = Server::start(&world);
-    let hash = |node, hash: &str| v1::ReplicaHash {
-        node,
-        hash: hash.into(),
-        why: String::new(),
-    };
+    let hash = |node, hash: &str| v1::ReplicaHash { node, hash: hash.into(), why: String::new() };
     for (other, equal, exit) in [("aa", true, Exit::Done), ("bb", false, Exit::No)] {
         world.state().admin.verdict = v1::VerifyResponse {
             shards: vec![v1::ShardVerdict {
@@ -248,11 +200,7 @@ async fn a_difference_ends_with_1_and_equality_with_0() {
 #[tokio::test]
 async fn a_watch_shows_the_whole_and_then_what_changes() {
     let world = World::faultless();
-    let mut status = v1::ClusterStatus {
-        node: 1,
-        at: 1_795_348_803_000_000,
-        ..Default::default()
-    };
+    let mut status = v1::ClusterStatus { node: 1, at: 1_795_348_803_000_000, ..Default::default() };
     world.state().admin.status = status.clone();
     let server = Server::start(&world);
     let (mut output, captured) = Output::captured();

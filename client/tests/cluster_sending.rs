@@ -13,9 +13,7 @@ use std::time::{Duration, Instant};
 const LONG: Duration = Duration::from_secs(60);
 
 fn signal(customer: &str, id: impl Into<String>) -> Signal {
-    Signal::with_id("a.b", id)
-        .source("t")
-        .customer("id", customer)
+    Signal::with_id("a.b", id).source("t").customer("id", customer)
 }
 
 async fn client(servers: &[&Server], deadline: Duration) -> Client {
@@ -114,10 +112,7 @@ async fn who_is_not_the_owner_says_who_is_and_that_one_is_asked() {
     let deadline = Instant::now() + LONG;
     loop {
         let answer = client.receipt(&customer, "t", "1").await;
-        assert!(
-            answer.is_err_and(|e| e.is_not_found()),
-            "its owner has answered"
-        );
+        assert!(answer.is_err_and(|e| e.is_not_found()), "its owner has answered");
         let (straight, astray) = world.ways();
         if straight > 0 {
             assert_eq!((straight, astray), (1, 1));
@@ -130,10 +125,7 @@ async fn who_is_not_the_owner_says_who_is_and_that_one_is_asked() {
     let short = client.with_deadline(Duration::from_secs(2));
     let error = short.receipt(&customer, "t", "1").await;
     let error = error.expect_err("it has no owner");
-    assert_eq!(
-        (error.code(), error.cause()),
-        (Code::Unreachable, "not_owner")
-    );
+    assert_eq!((error.code(), error.cause()), (Code::Unreachable, "not_owner"));
     assert!(!error.is_unknown());
     let error = short.send(signal("ada", "1")).await;
     let error = error.expect_err("it has no owner");
@@ -155,12 +147,7 @@ async fn a_refusal_is_not_hidden_by_the_silence_that_follows_it() {
     let (answer, ()) = tokio::join!(client.receipt(&customer, "t", "1"), falls_silent);
     let error = answer.expect_err("it has no owner");
     assert_eq!(error.code(), Code::Deadline);
-    assert!(
-        error
-            .message()
-            .contains("before that: the shard is owned by another node"),
-        "{error}"
-    );
+    assert!(error.message().contains("before that: the shard is owned by another node"), "{error}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -201,10 +188,7 @@ async fn a_node_that_dies_under_load_is_passed_over() {
         drop(servers.pop());
         let before = world.applied();
         if forwards {
-            until("the others take nothing", || {
-                world.applied() > before + 2_000
-            })
-            .await;
+            until("the others take nothing", || world.applied() > before + 2_000).await;
         }
         world.owners(&[1, 2, 2, 1]);
         let sent = sending.await.expect("it ends");
@@ -247,10 +231,7 @@ async fn order_and_once_only_survive_owners_that_move_and_streams_that_break() {
         assert_eq!(world.state().applied, sent, "seed {seed}");
         assert!(moves > 5, "seed {seed}: owners moved {moves} times");
         let (straight, astray) = world.ways();
-        assert!(
-            straight > 0 && astray > 0,
-            "seed {seed}: {straight}, {astray}"
-        );
+        assert!(straight > 0 && astray > 0, "seed {seed}: {straight}, {astray}");
     }
 }
 
@@ -308,21 +289,12 @@ async fn any_seed_that_answers_will_do() {
         .expect("a port is free");
     let urls = format!("http://{down}, {}", server.url());
     let connected = Client::connect(&urls).await.expect("the second answers");
-    assert!(matches!(
-        connected.send(signal("ada", "1")).await,
-        Ok(Outcome::Done(_))
-    ));
+    assert!(matches!(connected.send(signal("ada", "1")).await, Ok(Outcome::Done(_))));
     let lazy = Client::builder(&urls).connect_lazy().expect("addresses");
-    assert!(matches!(
-        lazy.send(signal("ada", "2")).await,
-        Ok(Outcome::Done(_))
-    ));
+    assert!(matches!(lazy.send(signal("ada", "2")).await, Ok(Outcome::Done(_))));
     let lazy = Client::builder(&urls).connect_lazy().expect("addresses");
     let customer = Identifier::new("id", "ada");
-    let receipt = lazy
-        .receipt(&customer, "t", "2")
-        .await
-        .expect("it was sent");
+    let receipt = lazy.receipt(&customer, "t", "2").await.expect("it was sent");
     assert_eq!(receipt.signal_id, "2");
     let error = Client::connect(format!("http://{down},http://{down}")).await;
     let error = error.expect_err("no server is there");

@@ -76,14 +76,8 @@ fn command_lines_that_are_understood() {
 #[test]
 fn command_lines_that_are_not() {
     let cases = [
-        (
-            "journey lint",
-            "error: the following required arguments were not provided:",
-        ),
-        (
-            "journey deactivate loan",
-            "error: the following required arguments were not provided:",
-        ),
+        ("journey lint", "error: the following required arguments were not provided:"),
+        ("journey deactivate loan", "error: the following required arguments were not provided:"),
         (
             "signal send a.b --customer email",
             "error: invalid value 'email' for '--customer <NAME=VALUE>': \"email\" is not NAME=VALUE, for example email=ada@example.com",
@@ -96,18 +90,12 @@ fn command_lines_that_are_not() {
             "journey list --deadline soon",
             "error: invalid value 'soon' for '--deadline <TIME>': \"soon\" is not a valid duration, expected one such as 500ms, 5s, 2m or 1h",
         ),
-        (
-            "execution show",
-            "error: the following required arguments were not provided:",
-        ),
+        ("execution show", "error: the following required arguments were not provided:"),
         (
             "execution show --customer a=b",
             "error: the following required arguments were not provided:",
         ),
-        (
-            "execution hold x",
-            "error: the following required arguments were not provided:",
-        ),
+        ("execution hold x", "error: the following required arguments were not provided:"),
         (
             "execution show x --customer a=b --journey j",
             "error: the argument '[ID]' cannot be used with:",
@@ -120,10 +108,7 @@ fn command_lines_that_are_not() {
             "cluster drain 0",
             "error: invalid value '0' for '<NODE>': expected a node's name or ID, as shown by `cluster nodes`",
         ),
-        (
-            "cluster transfer 3",
-            "error: the following required arguments were not provided:",
-        ),
+        ("cluster transfer 3", "error: the following required arguments were not provided:"),
         (
             "cluster apply --expected-layout 0",
             "error: invalid value '0' for '--expected-layout <N>': 0 is not in 1..18446744073709551615",
@@ -139,17 +124,13 @@ fn command_lines_that_are_not() {
 }
 
 fn words(line: &str) -> Vec<String> {
-    std::iter::once("sojourn")
-        .chain(line.split_whitespace())
-        .map(str::to_owned)
-        .collect()
+    std::iter::once("sojourn").chain(line.split_whitespace()).map(str::to_owned).collect()
 }
 
 async fn run_line(line: &str) -> (Exit, String, String) {
     let (mut output, captured) = Output::captured();
-    let exit = Standalone::run(words(line), &mut output)
-        .await
-        .unwrap_or_else(|e| panic!("{line}: {e}"));
+    let exit =
+        Standalone::run(words(line), &mut output).await.unwrap_or_else(|e| panic!("{line}: {e}"));
     (exit, captured.data(), captured.talk())
 }
 
@@ -167,15 +148,8 @@ async fn a_server_that_is_not_there_is_exit_4_and_says_what_to_do() {
     ];
     for line in lines {
         let (exit, data, talk) = run_line(&line).await;
-        assert_eq!(
-            (exit, data.as_str()),
-            (Exit::Unreachable, ""),
-            "{line}: {talk}"
-        );
-        assert!(
-            talk.contains(&format!("no server answers at http://127.0.1.2:{port}")),
-            "{talk}"
-        );
+        assert_eq!((exit, data.as_str()), (Exit::Unreachable, ""), "{line}: {talk}");
+        assert!(talk.contains(&format!("no server answers at http://127.0.1.2:{port}")), "{talk}");
         assert!(talk.contains("sojourn dev"), "{talk}");
     }
 }
@@ -184,20 +158,14 @@ async fn a_server_that_is_not_there_is_exit_4_and_says_what_to_do() {
 async fn bad_settings_are_usage_errors() {
     let lines = [
         ("journey list --server nonsense", "it has no scheme"),
-        (
-            "journey list --server ftp://x.example",
-            "its scheme is not supported",
-        ),
+        ("journey list --server ftp://x.example", "its scheme is not supported"),
         ("journey list --deadline 61s", "at most 60 s"),
         ("journey list --deadline 0s", "more than 0"),
         (
             "signal import a.csv --customer nonsense --type a",
             "the mapping is not valid: customer \"nonsense\"",
         ),
-        (
-            "signal import a.csv --map missing.toml",
-            "the mapping missing.toml cannot be read",
-        ),
+        ("signal import a.csv --map missing.toml", "the mapping missing.toml cannot be read"),
         (
             "signal import a.csv --type-const a --customer a=b --patience 2h",
             "--patience is out of range",
@@ -214,8 +182,5 @@ async fn bad_settings_are_usage_errors() {
 async fn completions_know_the_commands() {
     let (exit, data, _) = run_line("completions bash").await;
     assert_eq!(exit, Exit::Done);
-    assert!(
-        data.contains("sojourn") && data.contains("deactivate"),
-        "{data}"
-    );
+    assert!(data.contains("sojourn") && data.contains("deactivate"), "{data}");
 }

@@ -13,9 +13,7 @@ use std::path::{Path, PathBuf};
 
 async fn run(words: &[&str]) -> (Exit, String, String) {
     let (mut output, captured) = Output::captured();
-    let args = std::iter::once("sojourn")
-        .chain(words.iter().copied())
-        .map(str::to_owned);
+    let args = std::iter::once("sojourn").chain(words.iter().copied()).map(str::to_owned);
     let exit = match Standalone::run(args, &mut output).await {
         Ok(exit) => exit,
         Err(usage) => panic!("{words:?}: {usage}"),
@@ -42,10 +40,8 @@ impl Folder {
 
     fn names(&self) -> Vec<String> {
         let entries = std::fs::read_dir(self.0.path()).expect("the folder is there");
-        let mut names: Vec<String> = entries
-            .flatten()
-            .map(|e| e.file_name().to_string_lossy().into_owned())
-            .collect();
+        let mut names: Vec<String> =
+            entries.flatten().map(|e| e.file_name().to_string_lossy().into_owned()).collect();
         names.sort();
         names
     }
@@ -108,10 +104,7 @@ async fn an_import_adds_up_and_again_is_all_duplicates() {
     let (exit, data, _) = import(&server.url(), &file, &[]).await;
     let report = json(&data);
     assert_eq!(exit, Exit::Done);
-    assert_eq!(
-        (&report["rows"], &report["fates"]["duplicate"]),
-        (&3_000.into(), &3_000.into())
-    );
+    assert_eq!((&report["rows"], &report["fates"]["duplicate"]), (&3_000.into(), &3_000.into()));
     assert_eq!(report["first_fates"]["moved"], 2_900);
     assert_eq!(folder.names(), ["a.csv"], "no state file stays behind");
 }
@@ -137,10 +130,7 @@ async fn a_server_that_dies_ends_the_import_with_4_and_it_goes_on_later() {
     drop(server);
     let (exit, data, talk) = importing.await.expect("it ends");
     assert_eq!(exit, Exit::Unreachable, "{talk}");
-    assert!(
-        talk.contains("run the same command to continue from there"),
-        "{talk}"
-    );
+    assert!(talk.contains("run the same command to continue from there"), "{talk}");
     let first = json(&data)["rows"].as_u64().expect("a number");
     assert!(first < 30_000);
     assert_eq!(folder.names(), ["a.csv", "a.csv.sojourn-import"]);
@@ -199,13 +189,7 @@ async fn an_import_that_is_broken_off_leaves_each_customer_in_order() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn bad_rows_are_named_and_the_import_goes_on_unless_strict() {
-    let world = World::new(|_, s| {
-        if s.id == "e2" {
-            Fault::Invalid
-        } else {
-            Fault::None
-        }
-    });
+    let world = World::new(|_, s| if s.id == "e2" { Fault::Invalid } else { Fault::None });
     let server = Server::start(&world);
     let folder = Folder::new();
     let file = folder.file("a.csv", "id,app,act\ne1,c1,A\ne2,c1,A\n,c1,A\ne4,c1,A\n");
@@ -221,10 +205,7 @@ async fn bad_rows_are_named_and_the_import_goes_on_unless_strict() {
         "{report}"
     );
     assert_eq!(
-        (
-            &report["failures"][1]["row"],
-            &report["failures"][1]["line"]
-        ),
+        (&report["failures"][1]["row"], &report["failures"][1]["line"]),
         (&3.into(), &4.into())
     );
     assert_eq!(report["failures"][1]["column"], "id");
@@ -249,10 +230,7 @@ async fn gzip_cloudevents_and_a_readable_summary() {
         )
         .expect("memory can be written");
     }
-    let file = folder.file(
-        "events.jsonl.gz",
-        gz.finish().expect("memory can be written"),
-    );
+    let file = folder.file("events.jsonl.gz", gz.finish().expect("memory can be written"));
     let path = file.display().to_string();
     let (exit, data, talk) = run(&["signal", "import", &path, "--server", &server.url()]).await;
     assert_eq!(exit, Exit::Done, "{talk}");
@@ -277,40 +255,21 @@ async fn one_signal_is_sent_and_its_receipt_shown() {
     let send = |id: &'static str, more: &'static [&'static str]| {
         let url = url.clone();
         async move {
-            let mut words = vec![
-                "signal",
-                "send",
-                "a.b",
-                "--customer",
-                "id=1",
-                "--id",
-                id,
-                "--server",
-                &url,
-            ];
+            let mut words =
+                vec!["signal", "send", "a.b", "--customer", "id=1", "--id", id, "--server", &url];
             words.extend_from_slice(more);
             run(&words).await
         }
     };
     assert_eq!(
         send("1", &[]).await,
-        (
-            Exit::Done,
-            "bench started in here (0-0-1)\n".into(),
-            String::new()
-        )
+        (Exit::Done, "bench started in here (0-0-1)\n".into(), String::new())
     );
     let (_, data, _) = send("1", &[]).await;
-    assert_eq!(
-        data,
-        "duplicate; original result: bench started in here (0-0-1)\n"
-    );
+    assert_eq!(data, "duplicate; original result: bench started in here (0-0-1)\n");
     let (_, data, _) = send("2", &["--json"]).await;
     let receipt = json(&data);
-    assert_eq!(
-        (&receipt["fate"], &receipt["parts"][0]["to"]),
-        (&"moved".into(), &"there".into())
-    );
+    assert_eq!((&receipt["fate"], &receipt["parts"][0]["to"]), (&"moved".into(), &"there".into()));
     let (exit, data, talk) = send("bad", &[]).await;
     assert_eq!((exit, data.as_str()), (Exit::No, ""));
     assert!(talk.contains("signal.type: not taken here"), "{talk}");
@@ -326,10 +285,7 @@ async fn journeys_are_listed_in_a_table_and_as_json() {
     let (exit, data, talk) = run(&["journey", "list", "--server", &server.url()]).await;
     assert_eq!((exit, data.as_str()), (Exit::Done, ""));
     assert!(talk.contains("sojourn journey publish FILE"), "{talk}");
-    world
-        .state()
-        .published
-        .insert("loan".into(), "journey: loan\n".into());
+    world.state().published.insert("loan".into(), "journey: loan\n".into());
     let (_, data, _) = run(&["journey", "list", "--server", &server.url()]).await;
     assert_eq!(
         data,
@@ -338,10 +294,7 @@ async fn journeys_are_listed_in_a_table_and_as_json() {
     let (_, data, _) = run(&["journey", "list", "--json", "--server", &server.url()]).await;
     assert_eq!(json(&data)[0]["state"], "active");
     let (exit, _, talk) = run(&["journey", "show", "nope", "--server", &server.url()]).await;
-    assert_eq!(
-        (exit, talk.as_str()),
-        (Exit::No, "error: no journey is named \"nope\"\n")
-    );
+    assert_eq!((exit, talk.as_str()), (Exit::No, "error: no journey is named \"nope\"\n"));
 }
 
 const JOURNEY: &str = "\
@@ -365,22 +318,14 @@ async fn journeys_are_checked_tried_and_drawn_offline() {
     let good = folder.file("tiny.yaml", JOURNEY).display().to_string();
     let (exit, _, talk) = run(&["journey", "lint", &good]).await;
     assert_eq!(exit, Exit::Done, "{talk}");
-    assert!(
-        talk.contains("journey tiny can be published: 3 stages"),
-        "{talk}"
-    );
+    assert!(talk.contains("journey tiny can be published: 3 stages"), "{talk}");
 
-    let bad = folder
-        .file("bad.yaml", JOURNEY.replace("to: done", "to: dune"))
-        .display()
-        .to_string();
+    let bad =
+        folder.file("bad.yaml", JOURNEY.replace("to: done", "to: dune")).display().to_string();
     let (exit, data, talk) = run(&["journey", "lint", &good, &bad]).await;
     assert_eq!(exit, Exit::No, "{talk}");
     assert!(data.starts_with(&format!("{bad}:7:")), "{data}");
-    assert!(
-        data.contains("error: stages[0].transitions[0].to"),
-        "{data}"
-    );
+    assert!(data.contains("error: stages[0].transitions[0].to"), "{data}");
     let (_, data, _) = run(&["journey", "lint", &bad, "--json"]).await;
     assert_eq!(json(&data)[0]["problems"][0]["line"], 7);
 
@@ -392,16 +337,9 @@ async fn journeys_are_checked_tried_and_drawn_offline() {
 
     let steps = "tests:\n  - test: a paper comes\n    customer: { id: a }\n    steps:\n      - signal: form.sent\n        \
                  expect: { receipt: started, stage: waiting }\n      - signal: paper.came\n        expect: { stage: STAGE }\n";
-    let test = folder
-        .file("tiny.test.yaml", steps.replace("STAGE", "done"))
-        .display()
-        .to_string();
+    let test = folder.file("tiny.test.yaml", steps.replace("STAGE", "done")).display().to_string();
     let (exit, data, talk) = run(&["journey", "test", &test]).await;
-    assert_eq!(
-        (exit, data.as_str()),
-        (Exit::Done, "passed  a paper comes (2 steps)\n"),
-        "{talk}"
-    );
+    assert_eq!((exit, data.as_str()), (Exit::Done, "passed  a paper comes (2 steps)\n"), "{talk}");
     folder.file("tiny.test.yaml", steps.replace("STAGE", "lost"));
     let (exit, data, talk) = run(&["journey", "test", &test]).await;
     assert_eq!(exit, Exit::No);
@@ -448,20 +386,12 @@ async fn a_simulation_gives_the_same_report_each_time() {
     let report = json(&data);
     assert_eq!(exit, Exit::No, "a row is bad: {talk}");
     assert_eq!(report["rows"], 6);
-    for (fate, count) in [
-        ("started", 2),
-        ("moved", 1),
-        ("duplicate", 1),
-        ("no_match", 1),
-    ] {
+    for (fate, count) in [("started", 2), ("moved", 1), ("duplicate", 1), ("no_match", 1)] {
         assert_eq!(report["fates"][fate], count, "{fate}: {report}");
     }
     assert_eq!(report["failures"][0]["row"], 6);
     let stage = &report["reports"][0]["stages"][0];
-    assert_eq!(
-        (&stage["here"], &stage["completed"]),
-        (&1.into(), &1.into())
-    );
+    assert_eq!((&stage["here"], &stage["completed"]), (&1.into(), &1.into()));
     assert_eq!(stage["mean_seconds"], 86_400.0);
     assert_eq!(run(&words).await.1, data);
 
@@ -469,10 +399,7 @@ async fn a_simulation_gives_the_same_report_each_time() {
     later.extend(["--until", "2026-01-06T00:00:00Z"]);
     let report = json(&run(&later).await.1);
     assert_eq!(report["reports"][0]["active"], 0);
-    assert_eq!(
-        report["reports"][0]["outcomes"][1]["outcome"], "lost",
-        "{report}"
-    );
+    assert_eq!(report["reports"][0]["outcomes"][1]["outcome"], "lost", "{report}");
     later.pop();
     later.push("2025-01-01T00:00:00Z");
     let (exit, _, talk) = run(&later).await;
@@ -484,12 +411,8 @@ async fn a_bench_measures_calls_and_streams_in_closed_and_open_loop() {
     let world = World::faultless();
     let server = Server::start(&world);
     let url = server.url();
-    for more in [
-        vec![],
-        vec!["--stream"],
-        vec!["--open", "500"],
-        vec!["--open", "500", "--stream"],
-    ] {
+    for more in [vec![], vec!["--stream"], vec!["--open", "500"], vec!["--open", "500", "--stream"]]
+    {
         let mut words = vec![
             "bench",
             "signals",
@@ -520,10 +443,7 @@ async fn a_bench_measures_calls_and_streams_in_closed_and_open_loop() {
                 assert!((450..=550).contains(&answers), "{more:?}: {report}");
             }
             let (p50, max) = (&server["latency_us"]["p50"], &server["latency_us"]["max"]);
-            assert!(
-                p50.as_u64() > Some(0) && p50.as_u64() <= max.as_u64(),
-                "{report}"
-            );
+            assert!(p50.as_u64() > Some(0) && p50.as_u64() <= max.as_u64(), "{report}");
         }
     }
     assert!(world.state().published.contains_key("bench"));
@@ -559,16 +479,10 @@ async fn a_bench_of_a_cluster_asks_each_owner() {
         let (exit, data, talk) = run(&words).await;
         assert_eq!(exit, Exit::Done, "{more:?}: {talk}");
         for run in json(&data)["runs"].as_array().expect("a list") {
-            assert!(
-                run["server"]["answers"].as_u64() > Some(50),
-                "{more:?}: {run}"
-            );
+            assert!(run["server"]["answers"].as_u64() > Some(50), "{more:?}: {run}");
         }
     }
     let (straight, astray) = world.ways();
     // The signals that start the executions may reach the wrong node, because the topology is not known yet.
-    assert!(
-        straight > 0 && astray <= 3 * 400,
-        "{straight} straight, {astray} astray"
-    );
+    assert!(straight > 0 && astray <= 3 * 400, "{straight} straight, {astray} astray");
 }

@@ -6,17 +6,11 @@ use std::collections::HashMap;
 use std::time::{Duration, Instant};
 
 fn signal(customer: &str, id: impl Into<String>) -> Signal {
-    Signal::with_id("a.b", id)
-        .source("t")
-        .customer("id", customer)
+    Signal::with_id("a.b", id).source("t").customer("id", customer)
 }
 
 async fn client(server: &Server, deadline: Duration) -> Client {
-    Client::builder(server.url())
-        .deadline(deadline)
-        .connect()
-        .await
-        .expect("the server is there")
+    Client::builder(server.url()).deadline(deadline).connect().await.expect("the server is there")
 }
 
 /// Returns a deterministic pseudo-random number.
@@ -39,12 +33,7 @@ async fn send_many(
         let customer = format!("c{}", number % customers);
         let id = format!("s{number}");
         sent.entry(customer.clone()).or_default().push(id.clone());
-        pending.push(
-            client
-                .enqueue(signal(&customer, id))
-                .await
-                .expect("there is room"),
-        );
+        pending.push(client.enqueue(signal(&customer, id)).await.expect("there is room"));
     }
     for answer in pending {
         let outcome = answer.await.expect("the server is there");
@@ -95,50 +84,26 @@ async fn a_server_that_is_killed_and_comes_back_is_waited_for() {
 
 #[tokio::test]
 async fn no_answer_is_unknown_and_the_same_id_again_gets_the_first_answer() {
-    let world = World::new(|number, _| {
-        if number == 0 {
-            Fault::Silent
-        } else {
-            Fault::None
-        }
-    });
+    let world = World::new(|number, _| if number == 0 { Fault::Silent } else { Fault::None });
     let server = Server::start(&world);
     let client = client(&server, Duration::from_secs(3)).await;
     let outcome = client.send(signal("ada", "1")).await.expect("it was sent");
-    assert!(
-        matches!(&outcome, Outcome::Unknown(e) if e.is_unknown()),
-        "{outcome:?}"
-    );
+    assert!(matches!(&outcome, Outcome::Unknown(e) if e.is_unknown()), "{outcome:?}");
     // The first client is still waiting for a response on its stream, so resend the signal from a new client.
-    let again = Client::connect(server.url())
-        .await
-        .expect("the server is there");
+    let again = Client::connect(server.url()).await.expect("the server is there");
     let outcome = again.send(signal("ada", "1")).await.expect("it was sent");
     let receipt = outcome.receipt().expect("it has a receipt");
     assert!(receipt.duplicate);
-    assert_eq!(
-        (receipt.word(), receipt.first_word()),
-        ("duplicate", "started")
-    );
+    assert_eq!((receipt.word(), receipt.first_word()), ("duplicate", "started"));
     assert_eq!(world.applied(), 1);
 }
 
 #[tokio::test]
 async fn an_invalid_signal_is_refused_with_its_field_and_the_stream_goes_on() {
-    let world = World::new(|_, s| {
-        if s.id == "bad" {
-            Fault::Invalid
-        } else {
-            Fault::None
-        }
-    });
+    let world = World::new(|_, s| if s.id == "bad" { Fault::Invalid } else { Fault::None });
     let server = Server::start(&world);
     let client = client(&server, Duration::from_secs(30)).await;
-    match client
-        .send(signal("ada", "bad"))
-        .await
-        .expect("it was sent")
-    {
+    match client.send(signal("ada", "bad")).await.expect("it was sent") {
         Outcome::Refused(error) => {
             assert!(error.is_invalid());
             assert_eq!(error.violations()[0].field, "signal.type");
@@ -146,10 +111,7 @@ async fn an_invalid_signal_is_refused_with_its_field_and_the_stream_goes_on() {
         }
         other => panic!("{other:?}"),
     }
-    assert!(matches!(
-        client.send(signal("ada", "good")).await,
-        Ok(Outcome::Done(_))
-    ));
+    assert!(matches!(client.send(signal("ada", "good")).await, Ok(Outcome::Done(_))));
 }
 
 #[tokio::test]
@@ -161,10 +123,7 @@ async fn overload_to_the_end_of_the_deadline_is_an_error_and_nothing_happened() 
     });
     let server = Server::start(&world);
     let client = client(&server, Duration::from_secs(2)).await;
-    let error = client
-        .send(signal("ada", "1"))
-        .await
-        .expect_err("it was not taken");
+    let error = client.send(signal("ada", "1")).await.expect_err("it was not taken");
     assert_eq!(error.code(), Code::Overloaded);
     assert_eq!(error.cause(), "overloaded_shard");
     assert!(world.state().arrived > 1, "it was tried again");
@@ -184,10 +143,7 @@ async fn no_server_is_unreachable_at_once_and_within_the_deadline() {
         .deadline(Duration::from_millis(300))
         .connect_lazy()
         .expect("the address is one");
-    let error = lazy
-        .send(signal("ada", "1"))
-        .await
-        .expect_err("no server is there");
+    let error = lazy.send(signal("ada", "1")).await.expect_err("no server is there");
     assert_eq!(error.code(), Code::Unreachable);
     assert!(!error.is_unknown(), "nothing was sent: {error:?}");
     let error = lazy.journeys().await.expect_err("no server is there");
@@ -205,10 +161,7 @@ async fn a_service_that_the_server_does_not_have_is_unsupported_at_once() {
         .await
         .expect_err("this server has no such service");
     assert_eq!(error.code(), Code::Unsupported);
-    assert!(
-        began.elapsed() < Duration::from_secs(10),
-        "it was tried again and again"
-    );
+    assert!(began.elapsed() < Duration::from_secs(10), "it was tried again and again");
 }
 
 #[tokio::test]
@@ -216,10 +169,7 @@ async fn the_last_client_gone_still_answers_what_was_handed_over() {
     let world = World::faultless();
     let server = Server::start(&world);
     let client = client(&server, Duration::from_secs(30)).await;
-    let pending = client
-        .enqueue(signal("ada", "1"))
-        .await
-        .expect("there is room");
+    let pending = client.enqueue(signal("ada", "1")).await.expect("there is room");
     drop(client);
     assert!(matches!(pending.await, Ok(Outcome::Done(_))));
 }
@@ -241,18 +191,10 @@ async fn everything_can_be_spawned() {
             unsupported += u32::from(client.hold(&reference, &command).await.is_err());
             unsupported += u32::from(client.resume(&reference, &command).await.is_err());
             unsupported += u32::from(client.stop(&reference, None, &command).await.is_err());
-            unsupported += u32::from(
-                client
-                    .override_(&reference, "x", false, &command)
-                    .await
-                    .is_err(),
-            );
-            unsupported += u32::from(
-                client
-                    .deactivate("x", Deactivation::Drain, "ada")
-                    .await
-                    .is_err(),
-            );
+            unsupported +=
+                u32::from(client.override_(&reference, "x", false, &command).await.is_err());
+            unsupported +=
+                u32::from(client.deactivate("x", Deactivation::Drain, "ada").await.is_err());
             unsupported += u32::from(client.watch("", "", None).await.is_err());
             let mut all = std::pin::pin!(client.list(Filter::default()));
             assert!(all.next().await.is_none(), "an empty list");

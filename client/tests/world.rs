@@ -82,9 +82,7 @@ impl World {
     }
 
     pub fn state(&self) -> MutexGuard<'_, State> {
-        self.0
-            .lock()
-            .unwrap_or_else(std::sync::PoisonError::into_inner)
+        self.0.lock().unwrap_or_else(std::sync::PoisonError::into_inner)
     }
 
     /// The number of distinct signals that were applied.
@@ -114,22 +112,17 @@ impl World {
             }))
         };
         match fault {
-            Fault::Overload => (
-                fault,
-                error(tonic::Code::ResourceExhausted, "overloaded_shard", 5),
-            ),
-            Fault::LongOverload => (
-                fault,
-                error(tonic::Code::ResourceExhausted, "overloaded_shard", 60_000),
-            ),
+            Fault::Overload => {
+                (fault, error(tonic::Code::ResourceExhausted, "overloaded_shard", 5))
+            }
+            Fault::LongOverload => {
+                (fault, error(tonic::Code::ResourceExhausted, "overloaded_shard", 60_000))
+            }
             Fault::Invalid => (fault, error(tonic::Code::InvalidArgument, "field", 0)),
             Fault::BreakBefore => (fault, None),
             Fault::Unknown => {
                 state.apply(signal);
-                (
-                    fault,
-                    error(tonic::Code::DeadlineExceeded, "unknown_outcome", 0),
-                )
+                (fault, error(tonic::Code::DeadlineExceeded, "unknown_outcome", 0))
             }
             Fault::None | Fault::BreakAfter | Fault::Silent => {
                 let receipt = state.apply(signal);
@@ -150,18 +143,12 @@ impl State {
     fn apply(&mut self, signal: &v1::Signal) -> v1::Receipt {
         let key = (signal.source.clone(), signal.id.clone());
         if let Some(first) = self.receipts.get(&key) {
-            return v1::Receipt {
-                duplicate: true,
-                ..first.clone()
-            };
+            return v1::Receipt { duplicate: true, ..first.clone() };
         }
         let customer = signal.identifiers.first().cloned().unwrap_or_default();
         let order = self.applied.entry(customer.value.clone()).or_default();
         let fate = if order.is_empty() {
-            v1::fate::Fate::Started(v1::fate::Started {
-                stage: "here".into(),
-                via: Vec::new(),
-            })
+            v1::fate::Fate::Started(v1::fate::Started { stage: "here".into(), via: Vec::new() })
         } else {
             v1::fate::Fate::Moved(v1::fate::Moved {
                 from: "here".into(),
@@ -197,9 +184,7 @@ impl signals_server::Signals for Node {
         let v1::SendRequest { workspace, signal } = request.into_inner();
         match self.take(&workspace, &signal.unwrap_or_default()).1 {
             Some(v1::item_result::Result::Receipt(receipt)) => {
-                Ok(Response::new(v1::SendResponse {
-                    receipt: Some(receipt),
-                }))
+                Ok(Response::new(v1::SendResponse { receipt: Some(receipt) }))
             }
             _ => Err(Status::unavailable("injected")),
         }
@@ -260,21 +245,14 @@ impl signals_server::Signals for Node {
                     Fault::Silent => continue,
                     _ => {}
                 }
-                let ack = v1::Ack {
-                    number: request.number,
-                    result: Some(v1::ItemResult { result }),
-                };
-                if answers
-                    .send(Ok(v1::StreamResponse { acks: vec![ack] }))
-                    .is_err()
-                {
+                let ack =
+                    v1::Ack { number: request.number, result: Some(v1::ItemResult { result }) };
+                if answers.send(Ok(v1::StreamResponse { acks: vec![ack] })).is_err() {
                     return;
                 }
             }
         });
-        Ok(Response::new(Box::pin(UnboundedReceiverStream::new(
-            receiver,
-        ))))
+        Ok(Response::new(Box::pin(UnboundedReceiverStream::new(receiver))))
     }
 }
 
@@ -319,28 +297,20 @@ impl Server {
             }
             std::thread::yield_now();
         };
-        listener
-            .set_nonblocking(true)
-            .expect("a listener can be set so");
+        listener.set_nonblocking(true).expect("a listener can be set so");
         let listener = tokio::net::TcpListener::from_std(listener).expect("a runtime is entered");
         let address = listener.local_addr().expect("it is bound");
         drop(guard);
         let incoming =
             tonic::transport::server::TcpIncoming::from(listener).with_nodelay(Some(true));
-        let node = Node {
-            world: world.clone(),
-            id,
-        };
+        let node = Node { world: world.clone(), id };
         let router = tonic::transport::Server::builder()
             .add_service(signals_server::SignalsServer::new(node.clone()))
             .add_service(executions_server::ExecutionsServer::new(node.clone()))
             .add_service(cluster_server::ClusterServer::new(node))
             .add_service(journeys_server::JourneysServer::new(world.clone()));
         runtime.spawn(router.serve_with_incoming(incoming));
-        Server {
-            address,
-            runtime: Some(runtime),
-        }
+        Server { address, runtime: Some(runtime) }
     }
 
     pub fn url(&self) -> String {
@@ -382,11 +352,8 @@ impl journeys_server::Journeys for World {
         request: Request<v1::PublishRequest>,
     ) -> Result<Response<v1::PublishResponse>, Status> {
         let text = request.into_inner().text;
-        let name = text
-            .lines()
-            .find_map(|l| l.strip_prefix("journey: "))
-            .unwrap_or_default()
-            .to_owned();
+        let name =
+            text.lines().find_map(|l| l.strip_prefix("journey: ")).unwrap_or_default().to_owned();
         self.state().published.insert(name.clone(), text);
         Ok(Response::new(v1::PublishResponse {
             journey: name,
@@ -423,10 +390,7 @@ impl journeys_server::Journeys for World {
         let name = request.into_inner().journey;
         match self.state().published.get(&name) {
             Some(text) => Ok(Response::new(v1::GetJourneyResponse {
-                journey: Some(v1::JourneyInfo {
-                    name,
-                    ..Default::default()
-                }),
+                journey: Some(v1::JourneyInfo { name, ..Default::default() }),
                 version: 1,
                 text: text.clone(),
                 ..Default::default()

@@ -104,9 +104,8 @@ fn propose(c: &mut Criterion) {
         benches.throughput(Throughput::Elements(at_once as u64));
         benches.bench_function(BenchmarkId::new(name, at_once), |b| {
             b.iter(|| {
-                let all = asked
-                    .iter()
-                    .map(|group| group.propose(EntryKind::Decisions, body(), soon()));
+                let all =
+                    asked.iter().map(|group| group.propose(EntryKind::Decisions, body(), soon()));
                 for done in runtime.block_on(join_all(all)) {
                     done.expect("applied");
                 }
@@ -115,10 +114,7 @@ fn propose(c: &mut Criterion) {
         let log = host.stats().log;
         let entries = (log.entries - before.entries) as f64;
         let syncs = (log.syncs - before.syncs).max(1) as f64;
-        eprintln!(
-            "group/propose/{name}/{at_once}: {:.1} entries an fsync",
-            entries / syncs
-        );
+        eprintln!("group/propose/{name}/{at_once}: {:.1} entries an fsync", entries / syncs);
         runtime.block_on(host.close());
     };
     run("one group", 1, 1);
@@ -141,12 +137,8 @@ fn stored(c: &mut Criterion) {
 
 /// Looks up a key's shard, owner and voters, and computes a whole cluster's placement.
 fn place(c: &mut Criterion) {
-    let nodes: Vec<RingNode> = (1..=5)
-        .map(|id| RingNode {
-            id,
-            zone: format!("z{}", id % 3),
-        })
-        .collect();
+    let nodes: Vec<RingNode> =
+        (1..=5).map(|id| RingNode { id, zone: format!("z{}", id % 3) }).collect();
     let ring = Ring::new(&nodes, VIRTUAL_NODES);
     let layout = Layout::new(1, ring.propose(SHARDS, 3)).expect("a layout");
     let mut dice = Dice::new(1);

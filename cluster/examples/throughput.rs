@@ -53,16 +53,8 @@ impl Machine for Counter {
 /// Seconds of processor time that this process has used, user and system.
 fn cpu_seconds() -> f64 {
     let stat = std::fs::read_to_string("/proc/self/stat").unwrap_or_default();
-    let fields: Vec<&str> = stat
-        .rsplit(')')
-        .next()
-        .unwrap_or("")
-        .split_whitespace()
-        .collect();
-    let ticks: f64 = [11, 12]
-        .iter()
-        .filter_map(|i| fields.get(*i)?.parse::<f64>().ok())
-        .sum();
+    let fields: Vec<&str> = stat.rsplit(')').next().unwrap_or("").split_whitespace().collect();
+    let ticks: f64 = [11, 12].iter().filter_map(|i| fields.get(*i)?.parse::<f64>().ok()).sum();
     ticks / 100.0
 }
 
@@ -83,9 +75,7 @@ async fn run(
             let mut count = 0_u64;
             while Instant::now() < until {
                 let deadline = tokio::time::Instant::now() + Duration::from_secs(10);
-                group
-                    .propose(EntryKind::Decisions, body.clone(), deadline)
-                    .await?;
+                group.propose(EntryKind::Decisions, body.clone(), deadline).await?;
                 count += 1;
             }
             Ok::<u64, ProposeError>(count)
@@ -93,15 +83,10 @@ async fn run(
     }
     let mut count = 0;
     for task in tasks {
-        count += task
-            .await
-            .map_err(|e| ProposeError::Unknown { why: e.to_string() })??;
+        count += task.await.map_err(|e| ProposeError::Unknown { why: e.to_string() })??;
     }
-    let (took, cpu, after) = (
-        started.elapsed().as_secs_f64(),
-        cpu_seconds() - cpu,
-        host.stats().log,
-    );
+    let (took, cpu, after) =
+        (started.elapsed().as_secs_f64(), cpu_seconds() - cpu, host.stats().log);
     println!(
         "{name:>28}: {:>8.0} entries/s, {:>5.1} us of processor each, {:>5.2} entries per fsync, fsync {:>4.0} us",
         count as f64 / took,
@@ -115,28 +100,17 @@ async fn run(
 #[tokio::main(worker_threads = 2)]
 async fn main() -> Result<(), Box<dyn std::error::Error>> {
     let temporary = tempfile::tempdir()?;
-    let dir = std::env::args()
-        .nth(1)
-        .map_or_else(|| temporary.path().to_owned(), Into::into);
-    let host = Host::open(HostConfig {
-        dir,
-        ..HostConfig::default()
-    })
-    .await?;
+    let dir = std::env::args().nth(1).map_or_else(|| temporary.path().to_owned(), Into::into);
+    let host = Host::open(HostConfig { dir, ..HostConfig::default() }).await?;
     let mut groups = Vec::new();
     let opening = Instant::now();
     for n in 0..33 {
-        let group = host
-            .open_group(GroupId(n), Arc::new(Counter), vec![1])
-            .await?;
+        let group = host.open_group(GroupId(n), Arc::new(Counter), vec![1]).await?;
         let mut role = group.role();
         role.wait_for(|r| matches!(r, Role::Owner { .. })).await?;
         groups.push(group);
     }
-    println!(
-        "33 groups opened and owned in {:.0} ms",
-        opening.elapsed().as_secs_f64() * 1e3
-    );
+    println!("33 groups opened and owned in {:.0} ms", opening.elapsed().as_secs_f64() * 1e3);
     let one = &groups[1..2];
     run("1 group, 1 in flight", &host, one, 1, 256).await?;
     run("1 group, 64 in flight", &host, one, 64, 256).await?;
@@ -145,10 +119,7 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
     run("32 groups, 256 in flight", &host, &groups[1..], 256, 256).await?;
     let cpu = cpu_seconds();
     tokio::time::sleep(Duration::from_secs(5)).await;
-    println!(
-        "33 idle groups: {:.2} % of a core",
-        (cpu_seconds() - cpu) / 5.0 * 100.0
-    );
+    println!("33 idle groups: {:.2} % of a core", (cpu_seconds() - cpu) / 5.0 * 100.0);
     host.close().await;
     Ok(())
 }

@@ -161,19 +161,14 @@ pub(crate) fn unpack(stored: &[u8]) -> Result<Vec<u8>, String> {
     else {
         return Err("a chunk's header is truncated".to_owned());
     };
-    let length = length
-        .iter()
-        .rev()
-        .fold(0_usize, |n, b| n << 8 | usize::from(*b));
+    let length = length.iter().rev().fold(0_usize, |n, b| n << 8 | usize::from(*b));
     let raw = match *how {
         0 => body.to_vec(),
         PACKED if length <= MAX_CHUNK => UNPACKER
             .with_borrow_mut(|unpacker| unpacker.decompress(body, length))
             .map_err(|e| format!("cannot decompress a chunk: {e}"))?,
         PACKED => {
-            return Err(format!(
-                "a chunk claims {length} bytes, the limit is {MAX_CHUNK}"
-            ));
+            return Err(format!("a chunk claims {length} bytes, the limit is {MAX_CHUNK}"));
         }
         other => {
             return Err(format!(
@@ -182,19 +177,13 @@ pub(crate) fn unpack(stored: &[u8]) -> Result<Vec<u8>, String> {
         }
     };
     if raw.len() != length {
-        return Err(format!(
-            "a chunk has {} bytes, its header says {length}",
-            raw.len()
-        ));
+        return Err(format!("a chunk has {} bytes, its header says {length}", raw.len()));
     }
     Ok(raw)
 }
 
 fn fault(what: String) -> StoreFault {
-    StoreFault {
-        what,
-        damaged: true,
-    }
+    StoreFault { what, damaged: true }
 }
 
 /// Whether the next checkpoint should be a full one (a base) instead of a delta. It should if there are too many deltas, or
@@ -219,18 +208,14 @@ pub(crate) fn write(
     last: Option<Manifest>,
     cut: &mut dyn Cut,
 ) -> Result<Manifest, CheckpointError> {
-    cut.before(&format::encode_cover(&cover))
-        .map_err(CheckpointError::History)?;
+    cut.before(&format::encode_cover(&cover)).map_err(CheckpointError::History)?;
     let (number, _pin) = pins.reserve(store, group)?;
     let mut chunks = ChunkWriter::begin(store, group, number)?;
     while let Some(raw) = cut.next_chunk() {
         chunks.push(&raw)?;
     }
     let generation = chunks.end()?;
-    let mut manifest = last.unwrap_or(Manifest {
-        cover: None,
-        generations: Vec::new(),
-    });
+    let mut manifest = last.unwrap_or(Manifest { cover: None, generations: Vec::new() });
     manifest.cover = Some(cover);
     manifest.generations.push(generation);
     finish(store, group, &manifest)?;
@@ -258,10 +243,7 @@ impl<'a> ChunkWriter<'a> {
             store,
             group,
             packer,
-            generation: Generation {
-                number,
-                ..Generation::default()
-            },
+            generation: Generation { number, ..Generation::default() },
             batch: Vec::with_capacity(BATCH_CHUNKS),
         })
     }
@@ -287,8 +269,7 @@ impl<'a> ChunkWriter<'a> {
 
     fn put(&mut self) -> Result<(), CheckpointError> {
         let (number, first) = (self.generation.number, self.generation.chunks);
-        self.store
-            .put_chunks(self.group, number, first, &self.batch)?;
+        self.store.put_chunks(self.group, number, first, &self.batch)?;
         self.generation.chunks += self.batch.len() as u32;
         self.batch.clear();
         Ok(())
@@ -351,9 +332,7 @@ pub(crate) fn manifest(
     let manifest = format::decode_manifest(&bytes).map_err(|e| fault(e.to_string()))?;
     match manifest.cover.as_ref().map(|c| c.group) {
         Some(named) if named == group.0 => Ok(Some(manifest)),
-        named => Err(fault(format!(
-            "the manifest of {group} names group {named:?}"
-        ))),
+        named => Err(fault(format!("the manifest of {group} names group {named:?}"))),
     }
 }
 
@@ -416,10 +395,7 @@ pub(crate) fn copy(
     }
     given?;
     let generation = chunks.end()?;
-    let copied = Manifest {
-        cover: manifest.cover.clone(),
-        generations: vec![generation],
-    };
+    let copied = Manifest { cover: manifest.cover.clone(), generations: vec![generation] };
     finish(to, group, &copied)?;
     Ok(copied)
 }
@@ -433,17 +409,11 @@ mod tests {
         let mut packer = zstd::bulk::Compressor::new(1).expect("a compressor");
         let stored = pack(&mut packer, b"abc");
         assert_eq!(stored[4..], *b"\x00\x03\x00\x00\x00abc");
-        assert_eq!(
-            stored[..4],
-            crc32c::crc32c(b"\x00\x03\x00\x00\x00abc").to_le_bytes()
-        );
+        assert_eq!(stored[..4], crc32c::crc32c(b"\x00\x03\x00\x00\x00abc").to_le_bytes());
         assert_eq!(unpack(&stored).as_deref(), Ok(&b"abc"[..]));
         let long = vec![b'x'; 4096];
         let stored = pack(&mut packer, &long);
-        assert!(
-            stored.len() < 100 && stored[4] == PACKED,
-            "a chunk that packs well is packed"
-        );
+        assert!(stored.len() < 100 && stored[4] == PACKED, "a chunk that packs well is packed");
         assert_eq!(unpack(&stored), Ok(long));
     }
 
@@ -463,10 +433,7 @@ mod tests {
 
     #[test]
     fn a_base_is_due_when_the_deltas_outweigh_half_of_it() {
-        let generation = |stored_bytes| Generation {
-            stored_bytes,
-            ..Generation::default()
-        };
+        let generation = |stored_bytes| Generation { stored_bytes, ..Generation::default() };
         let manifest = |sizes: &[u64]| Manifest {
             cover: None,
             generations: sizes.iter().map(|s| generation(*s)).collect(),

@@ -39,9 +39,7 @@ pub struct Env {
 
 impl fmt::Debug for Env {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Env")
-            .field("executor", &self.executor)
-            .finish_non_exhaustive()
+        f.debug_struct("Env").field("executor", &self.executor).finish_non_exhaustive()
     }
 }
 
@@ -52,9 +50,7 @@ impl Executor {
         work: impl FnOnce() -> T + Send + 'static,
     ) -> Result<T, String> {
         match self {
-            Executor::Threads => tokio::task::spawn_blocking(work)
-                .await
-                .map_err(|e| e.to_string()),
+            Executor::Threads => tokio::task::spawn_blocking(work).await.map_err(|e| e.to_string()),
             Executor::Tasks { .. } => {
                 tokio::task::yield_now().await;
                 Ok(work())

@@ -8,11 +8,7 @@ use std::path::PathBuf;
 #[derive(Debug, Clone, thiserror::Error)]
 pub enum OpenError {
     #[error("{what} failed at {path}: {why}")]
-    Io {
-        what: String,
-        path: PathBuf,
-        why: String,
-    },
+    Io { what: String, path: PathBuf, why: String },
     #[error(
         "the data directory {path} is in use by another process; stop that process, or choose another directory"
     )]
@@ -58,11 +54,7 @@ pub enum ForgetError {
 
 impl OpenError {
     pub(crate) fn io(what: &str, path: impl Into<PathBuf>, why: impl fmt::Display) -> Self {
-        OpenError::Io {
-            what: what.to_owned(),
-            path: path.into(),
-            why: why.to_string(),
-        }
+        OpenError::Io { what: what.to_owned(), path: path.into(), why: why.to_string() }
     }
 }
 

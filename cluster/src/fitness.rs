@@ -89,10 +89,7 @@ pub(crate) struct Assessment {
 
 impl Assessment {
     pub fn new(me: NodeId) -> Assessment {
-        Assessment {
-            me,
-            ..Assessment::default()
-        }
+        Assessment { me, ..Assessment::default() }
     }
 
     pub fn fitness(&self) -> Fitness {
@@ -168,10 +165,7 @@ impl Assessment {
     fn is_cut_off(&self, confirmations: u32) -> bool {
         let lacks_majority = |evidence: fn(&Peer) -> u32| {
             let running = self.peers.values().filter(|peer| peer.report.is_some());
-            let broken = running
-                .clone()
-                .filter(|peer| evidence(peer) >= confirmations)
-                .count();
+            let broken = running.clone().filter(|peer| evidence(peer) >= confirmations).count();
             broken > 0 && !is_majority(1 + running.count() - broken, 1 + self.peers.len())
         };
         lacks_majority(|peer| peer.only_outbound) || lacks_majority(|peer| peer.only_inbound)
@@ -192,11 +186,7 @@ impl Assessment {
             peer.only_inbound = 0;
         }
         let is_one_way = report.cannot_call.contains(&self.me) || report.detours.contains(&self.me);
-        peer.only_outbound = if is_one_way {
-            peer.only_outbound.saturating_add(1)
-        } else {
-            0
-        };
+        peer.only_outbound = if is_one_way { peer.only_outbound.saturating_add(1) } else { 0 };
         (peer.report, peer.age) = (Some(report), 0);
     }
 
@@ -248,9 +238,7 @@ impl Assessment {
 
     /// Whether `node` has repeatedly reported that it cannot call this one.
     pub fn is_not_called_by(&self, node: NodeId) -> bool {
-        self.peers
-            .get(&node)
-            .is_some_and(|peer| peer.only_outbound >= CONFIRMATIONS)
+        self.peers.get(&node).is_some_and(|peer| peer.only_outbound >= CONFIRMATIONS)
     }
 
     /// Whether `node` could win an election and commit entries.
@@ -262,8 +250,7 @@ impl Assessment {
             let is_stalled = if **voter == self.me {
                 self.fitness.disk_stalled
             } else {
-                self.report_of(**voter)
-                    .is_some_and(|other| other.disk_stalled)
+                self.report_of(**voter).is_some_and(|other| other.disk_stalled)
             };
             !is_stalled && !report.cannot_call.contains(voter)
         });
@@ -278,9 +265,7 @@ impl Assessment {
     /// resolve yet could win an election just after it starts.
     pub fn yields(&self, group: GroupId, voters: &BTreeSet<NodeId>) -> bool {
         (self.fitness.disk_stalled || self.is_cut_off(1))
-            && voters
-                .iter()
-                .any(|voter| self.could_lead(*voter, group, voters))
+            && voters.iter().any(|voter| self.could_lead(*voter, group, voters))
     }
 }
 

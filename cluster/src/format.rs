@@ -33,10 +33,7 @@ pub enum FormatError {
 
 impl FormatError {
     fn broken(what: &'static str, why: impl std::fmt::Display) -> Self {
-        FormatError::Broken {
-            what,
-            why: why.to_string(),
-        }
+        FormatError::Broken { what, why: why.to_string() }
     }
 }
 
@@ -49,9 +46,7 @@ struct IndexOnly {
 fn encode(message: &impl Message) -> Vec<u8> {
     let mut bytes = Vec::with_capacity(1 + message.encoded_len());
     bytes.push(FORMAT);
-    message
-        .encode(&mut bytes)
-        .expect("a Vec grows as needed, so there is always room");
+    message.encode(&mut bytes).expect("a Vec grows as needed, so there is always room");
     bytes
 }
 
@@ -68,20 +63,11 @@ fn decode<M: Message + Default>(what: &'static str, bytes: &[u8]) -> Result<M, F
 }
 
 pub(crate) fn position(id: &LogId) -> LogPosition {
-    LogPosition {
-        term: id.leader_id.term,
-        node: id.leader_id.node_id,
-        index: id.index,
-    }
+    LogPosition { term: id.leader_id.term, node: id.leader_id.node_id, index: id.index }
 }
 
 pub(crate) fn log_id(at: &LogPosition) -> LogId {
-    Position {
-        term: at.term,
-        node: at.node,
-        index: at.index,
-    }
-    .into()
+    Position { term: at.term, node: at.node, index: at.index }.into()
 }
 
 fn membership_record(membership: &Membership) -> MembershipRecord {
@@ -89,25 +75,17 @@ fn membership_record(membership: &Membership) -> MembershipRecord {
         voters: membership
             .get_joint_config()
             .iter()
-            .map(|set| VoterSet {
-                nodes: set.iter().copied().collect(),
-            })
+            .map(|set| VoterSet { nodes: set.iter().copied().collect() })
             .collect(),
         members: membership.nodes().map(|(id, _)| *id).collect(),
     }
 }
 
 fn membership(record: &MembershipRecord) -> Membership {
-    let voters: Vec<BTreeSet<u64>> = record
-        .voters
-        .iter()
-        .map(|set| set.nodes.iter().copied().collect())
-        .collect();
-    let members: BTreeMap<u64, EmptyNode> = record
-        .members
-        .iter()
-        .map(|id| (*id, EmptyNode::new()))
-        .collect();
+    let voters: Vec<BTreeSet<u64>> =
+        record.voters.iter().map(|set| set.nodes.iter().copied().collect()).collect();
+    let members: BTreeMap<u64, EmptyNode> =
+        record.members.iter().map(|id| (*id, EmptyNode::new())).collect();
     Membership::new(voters, members)
 }
 
@@ -138,16 +116,11 @@ pub fn decode_entry(bytes: &Bytes) -> Result<Entry, FormatError> {
         (Some(m), 0) => EntryPayload::Membership(membership(m)),
         (None, 0) => EntryPayload::Blank,
         (None, number) => {
-            let kind = u32::try_from(number)
-                .ok()
-                .and_then(EntryKind::from_number)
-                .ok_or_else(|| {
+            let kind =
+                u32::try_from(number).ok().and_then(EntryKind::from_number).ok_or_else(|| {
                     FormatError::broken(WHAT, format!("unknown kind {number}, expected 1 to 5"))
                 })?;
-            EntryPayload::Normal(Proposal {
-                kind,
-                body: record.body,
-            })
+            EntryPayload::Normal(Proposal { kind, body: record.body })
         }
         (Some(_), number) => {
             return Err(FormatError::broken(
@@ -156,15 +129,8 @@ pub fn decode_entry(bytes: &Bytes) -> Result<Entry, FormatError> {
             ));
         }
     };
-    let at = Position {
-        term: record.term,
-        node: record.node,
-        index: record.index,
-    };
-    Ok(Entry {
-        log_id: at.into(),
-        payload,
-    })
+    let at = Position { term: record.term, node: record.node, index: record.index };
+    Ok(Entry { log_id: at.into(), payload })
 }
 
 /// The index of a stored entry, without decoding the rest.
@@ -220,10 +186,7 @@ pub(crate) fn encode_left(left: &Tombstone) -> Vec<u8> {
 
 pub(crate) fn decode_left(bytes: &[u8]) -> Result<Tombstone, FormatError> {
     let record: LeftRecord = decode("the record of a deleted replica", bytes)?;
-    Ok(Tombstone {
-        vote: record.vote.as_ref().map(vote),
-        last: record.last.as_ref().map(log_id),
-    })
+    Ok(Tombstone { vote: record.vote.as_ref().map(vote), last: record.last.as_ref().map(log_id) })
 }
 
 /// Builds a checkpoint's cover: its log position and the membership at that position.
@@ -261,10 +224,7 @@ impl Covering for Manifest {
     }
 
     fn stored_membership(&self) -> StoredMembership {
-        self.cover
-            .as_ref()
-            .map(Covering::stored_membership)
-            .unwrap_or_default()
+        self.cover.as_ref().map(Covering::stored_membership).unwrap_or_default()
     }
 }
 
@@ -290,10 +250,7 @@ pub fn decode_manifest(bytes: &[u8]) -> Result<Manifest, FormatError> {
         return Err(FormatError::broken(WHAT, "its log position is missing"));
     }
     if manifest.generations.is_empty() {
-        return Err(FormatError::broken(
-            WHAT,
-            "it lists no generations, expected at least a base",
-        ));
+        return Err(FormatError::broken(WHAT, "it lists no generations, expected at least a base"));
     }
     Ok(manifest)
 }
@@ -303,28 +260,14 @@ mod tests {
     use super::*;
 
     fn entry(payload: EntryPayload<crate::types::TypeConfig>) -> Entry {
-        Entry {
-            log_id: Position {
-                term: 3,
-                node: 7,
-                index: 300,
-            }
-            .into(),
-            payload,
-        }
+        Entry { log_id: Position { term: 3, node: 7, index: 300 }.into(), payload }
     }
 
     #[test]
     fn the_entry_format_is_stable() {
-        let proposal = Proposal {
-            kind: EntryKind::Decisions,
-            body: Bytes::from_static(b"abc"),
-        };
+        let proposal = Proposal { kind: EntryKind::Decisions, body: Bytes::from_static(b"abc") };
         let normal = encode_entry(&entry(EntryPayload::Normal(proposal)));
-        assert_eq!(
-            &normal[..],
-            b"\x01\x08\xac\x02\x10\x03\x18\x07\x20\x01\x2a\x03abc"
-        );
+        assert_eq!(&normal[..], b"\x01\x08\xac\x02\x10\x03\x18\x07\x20\x01\x2a\x03abc");
 
         let blank = encode_entry(&entry(EntryPayload::Blank));
         assert_eq!(&blank[..], b"\x01\x08\xac\x02\x10\x03\x18\x07");
@@ -347,20 +290,12 @@ mod tests {
         let manifest = Manifest {
             cover: Some(Cover {
                 group: 4,
-                at: Some(LogPosition {
-                    term: 1,
-                    node: 2,
-                    index: 5,
-                }),
+                at: Some(LogPosition { term: 1, node: 2, index: 5 }),
                 membership: Some(MembershipRecord {
                     voters: vec![VoterSet { nodes: vec![2] }],
                     members: vec![2],
                 }),
-                membership_at: Some(LogPosition {
-                    term: 0,
-                    node: 0,
-                    index: 0,
-                }),
+                membership_at: Some(LogPosition { term: 0, node: 0, index: 0 }),
             }),
             generations: vec![Generation {
                 number: 1,
@@ -382,18 +317,10 @@ mod tests {
         vote.commit();
         assert_eq!(encode_vote(&vote), b"\x01\x08\x05\x10\x01\x18\x01");
         assert_eq!(decode_vote(b"\x01\x08\x05\x10\x01\x18\x01"), Ok(vote));
-        let id: LogId = Position {
-            term: 5,
-            node: 1,
-            index: 9,
-        }
-        .into();
+        let id: LogId = Position { term: 5, node: 1, index: 9 }.into();
         assert_eq!(encode_log_id(&id), b"\x01\x08\x05\x10\x01\x18\x09");
         assert_eq!(decode_log_id(b"\x01\x08\x05\x10\x01\x18\x09"), Ok(id));
-        let left = Tombstone {
-            vote: Some(vote),
-            last: Some(id),
-        };
+        let left = Tombstone { vote: Some(vote), last: Some(id) };
         let bytes = b"\x01\x0a\x06\x08\x05\x10\x01\x18\x01\x12\x06\x08\x05\x10\x01\x18\x09";
         assert_eq!(encode_left(&left), bytes);
         assert_eq!(decode_left(bytes), Ok(left));
@@ -403,10 +330,7 @@ mod tests {
     #[test]
     fn unknown_formats_and_kinds_are_rejected() {
         let empty = decode_entry(&Bytes::new()).expect_err("nothing is no entry");
-        assert_eq!(
-            empty.to_string(),
-            "a log entry is empty, expected a format byte"
-        );
+        assert_eq!(empty.to_string(), "a log entry is empty, expected a format byte");
         let newer = decode_entry(&Bytes::from_static(b"\x02")).expect_err("format 2 is not known");
         assert!(newer.to_string().contains("format 2"), "{newer}");
         let kind = decode_entry(&Bytes::from_static(b"\x01\x08\x01\x20\x06"))

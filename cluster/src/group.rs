@@ -98,10 +98,7 @@ pub(crate) enum CheckpointRequest {
     /// Make a checkpoint if one is due.
     Due(GroupId),
     /// Make a checkpoint now, and report the result.
-    Now(
-        GroupId,
-        oneshot::Sender<Result<Option<Position>, CheckpointError>>,
-    ),
+    Now(GroupId, oneshot::Sender<Result<Option<Position>, CheckpointError>>),
 }
 
 pub(crate) struct GroupSettings {
@@ -252,12 +249,7 @@ impl Group {
 
     /// Whether this replica is in contact with its leader (or, as leader, a majority) and has caught up after any outage.
     pub fn is_current(&self) -> bool {
-        let applied = self
-            .inner
-            .replica
-            .applied()
-            .borrow()
-            .map_or(0, |at| at.index);
+        let applied = self.inner.replica.applied().borrow().map_or(0, |at| at.index);
         self.age().is_some_and(|age| age < SILENCE)
             && applied >= self.inner.missed.load(Ordering::Acquire)
     }
@@ -296,10 +288,7 @@ impl Group {
         inner.must_own()?;
         let limit = inner.settings.max_entry_bytes;
         if body.len() > limit {
-            return Err(ProposeError::TooLarge {
-                bytes: body.len(),
-                limit,
-            });
+            return Err(ProposeError::TooLarge { bytes: body.len(), limit });
         }
         // From here on, any error leaves the outcome unknown. Even openraft's "forward to leader" can be returned for an
         // entry that another leader later commits.
@@ -307,10 +296,7 @@ impl Group {
         match tokio::time::timeout_at(deadline, inner.raft.client_write(Proposal { kind, body }))
             .await
         {
-            Ok(Ok(written)) => Ok(Proposed {
-                at: written.log_id.into(),
-                reply: written.data.0,
-            }),
+            Ok(Ok(written)) => Ok(Proposed { at: written.log_id.into(), reply: written.data.0 }),
             Ok(Err(error)) => Err(unknown(error.to_string())),
             Err(_) => Err(unknown("not applied before the deadline".to_owned())),
         }
@@ -339,9 +325,7 @@ impl Group {
         }
         match tokio::time::timeout_at(deadline, rx).await {
             Ok(Ok(answer)) => answer,
-            Ok(Err(_)) => Err(ProposeError::Unknown {
-                why: "the group is closing".to_owned(),
-            }),
+            Ok(Err(_)) => Err(ProposeError::Unknown { why: "the group is closing".to_owned() }),
             Err(_) => Err(ProposeError::Unknown {
                 why: "leadership was not confirmed before the deadline".to_owned(),
             }),
@@ -351,10 +335,7 @@ impl Group {
     /// Requests a checkpoint of all applied entries. The receiver yields the position that it covers.
     pub fn checkpoint_now(&self) -> oneshot::Receiver<Result<Option<Position>, CheckpointError>> {
         let (tx, rx) = oneshot::channel();
-        if let Err(refused) = self
-            .inner
-            .requests
-            .send(CheckpointRequest::Now(self.inner.id, tx))
+        if let Err(refused) = self.inner.requests.send(CheckpointRequest::Now(self.inner.id, tx))
             && let CheckpointRequest::Now(_, tx) = refused.0
         {
             // The caller may have stopped waiting.
@@ -403,10 +384,7 @@ impl Group {
     pub(crate) async fn closed(&self) {
         let mut role = self.inner.role.subscribe();
         // Cannot fail: the sender is in `inner`.
-        drop(
-            role.wait_for(|role| matches!(role, Role::Closed { .. }))
-                .await,
-        );
+        drop(role.wait_for(|role| matches!(role, Role::Closed { .. })).await);
     }
 
     /// Returns the reason why a closed group is still in use, if it is.
@@ -450,35 +428,23 @@ impl Group {
 impl GroupInner {
     fn must_own(&self) -> Result<(), ProposeError> {
         if let Some(failure) = &*self.failed.borrow() {
-            return Err(ProposeError::Closed {
-                reason: failure.to_string(),
-            });
+            return Err(ProposeError::Closed { reason: failure.to_string() });
         }
         if let Some(target) = *self.transferring.borrow() {
-            return Err(ProposeError::NotOwner {
-                leader: Some(target),
-            });
+            return Err(ProposeError::NotOwner { leader: Some(target) });
         }
         match &*self.role.borrow() {
             Role::Owner { .. } => Ok(()),
-            Role::Leading => Err(ProposeError::NotOwner {
-                leader: Some(self.settings.node),
-            }),
+            Role::Leading => Err(ProposeError::NotOwner { leader: Some(self.settings.node) }),
             Role::Follower { leader } => Err(ProposeError::NotOwner { leader: *leader }),
-            Role::Closed { reason } => Err(ProposeError::Closed {
-                reason: reason.clone(),
-            }),
+            Role::Closed { reason } => Err(ProposeError::Closed { reason: reason.clone() }),
         }
     }
 
     async fn purge(&self, covered: LogId, keep: u64) {
         let metrics = self.raft.metrics();
         let alone = metrics.borrow().membership_config.nodes().count() <= 1;
-        let keep = if alone {
-            self.settings.keep_log_bytes_alone
-        } else {
-            keep
-        };
+        let keep = if alone { self.settings.keep_log_bytes_alone } else { keep };
         let upto = self.log.purge_upto(covered.index, keep);
         if self.log.purged().is_some_and(|purged| purged.index >= upto) || (upto == 0 && keep > 0) {
             return;
@@ -491,19 +457,11 @@ impl GroupInner {
                 // Trigger only once. The metrics change for many reasons, and each trigger would write another checkpoint.
                 if !asked && self.replica.reported() < Some(covered) {
                     asked = true;
-                    self.raft
-                        .trigger()
-                        .snapshot()
-                        .await
-                        .map_err(|e| e.to_string())?;
+                    self.raft.trigger().snapshot().await.map_err(|e| e.to_string())?;
                 }
                 metrics.changed().await.map_err(|e| e.to_string())?;
             }
-            self.raft
-                .trigger()
-                .purge_log(upto)
-                .await
-                .map_err(|e| e.to_string())
+            self.raft.trigger().purge_log(upto).await.map_err(|e| e.to_string())
         };
         match tokio::time::timeout(SETTLE_WITHIN, known).await {
             Ok(Ok(())) => {}
@@ -522,9 +480,7 @@ impl GroupInner {
             match self.raft.ensure_linearizable().await {
                 Ok(confirmed) => break confirmed,
                 Err(RaftError::APIError(CheckIsLeaderError::ForwardToLeader(forward))) => {
-                    return Err(ProposeError::NotOwner {
-                        leader: forward.leader_id,
-                    });
+                    return Err(ProposeError::NotOwner { leader: forward.leader_id });
                 }
                 // No majority answered this round of heartbeats. Retry, since the next round may succeed.
                 Err(RaftError::APIError(CheckIsLeaderError::QuorumNotEnough(_))) => {
@@ -537,11 +493,8 @@ impl GroupInner {
         let id = confirmed.ok_or_else(|| unknown("the group has no entries yet".to_owned()))?;
         // openraft's applied index can run ahead of the state that readers see, so wait for the replica's own.
         let mut applied = self.replica.applied().subscribe();
-        let seen = applied
-            .wait_for(|at| at.is_some_and(|at| at.index >= id.index))
-            .await;
-        seen.map(|at| at.unwrap_or_else(|| id.into()))
-            .map_err(|e| unknown(e.to_string()))
+        let seen = applied.wait_for(|at| at.is_some_and(|at| at.index >= id.index)).await;
+        seen.map(|at| at.unwrap_or_else(|| id.into())).map_err(|e| unknown(e.to_string()))
     }
 }
 
@@ -557,9 +510,7 @@ async fn confirm_reads(inner: Arc<GroupInner>) {
         };
         let answer = tokio::time::timeout(CONFIRM_WITHIN, inner.confirm()).await;
         let answer = answer.unwrap_or_else(|_| {
-            Err(ProposeError::Unknown {
-                why: "leadership was not confirmed in time".to_owned(),
-            })
+            Err(ProposeError::Unknown { why: "leadership was not confirmed in time".to_owned() })
         });
         for reader in waiting {
             // The reader may have timed out.

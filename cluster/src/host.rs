@@ -97,12 +97,7 @@ impl Default for HostConfig {
 
 impl HostConfig {
     fn check(&self) -> Result<(), OpenError> {
-        let bad = |name: &str, why: String| {
-            Err(OpenError::Config {
-                name: name.to_owned(),
-                why,
-            })
-        };
+        let bad = |name: &str, why: String| Err(OpenError::Config { name: name.to_owned(), why });
         for (name, bytes) in [
             ("checkpoint_log_bytes", self.checkpoint_log_bytes),
             ("checkpoint_waiting_bytes", self.checkpoint_waiting_bytes),
@@ -168,13 +163,7 @@ pub fn open_log<F: FileSystem + 'static>(
 /// Opens the production checkpoint store.
 pub fn open_checkpoints(
     cfg: &HostConfig,
-) -> Result<
-    (
-        Arc<dyn crate::checkpoint::CheckpointStore>,
-        Option<SetAside>,
-    ),
-    OpenError,
-> {
+) -> Result<(Arc<dyn crate::checkpoint::CheckpointStore>, Option<SetAside>), OpenError> {
     let (store, aside) = SledStore::open(&cfg.dir.join("checkpoints"), cfg.checkpoint_cache_bytes)?;
     Ok((Arc::new(store), aside))
 }
@@ -211,10 +200,7 @@ struct GroupLock {
 impl GroupLock {
     /// Acquires the lock for group `id`, or returns `None` if it is already held.
     fn of(shared: &Arc<HostShared>, id: GroupId) -> Option<GroupLock> {
-        shared.opening.lock().insert(id).then(|| GroupLock {
-            shared: shared.clone(),
-            id,
-        })
+        shared.opening.lock().insert(id).then(|| GroupLock { shared: shared.clone(), id })
     }
 }
 
@@ -288,17 +274,12 @@ impl Host {
             let (checkpoints, set_aside) = open_checkpoints(&cfg)?;
             Ok((
                 cfg,
-                Env {
-                    log,
-                    checkpoints,
-                    executor: Executor::Threads,
-                },
+                Env { log, checkpoints, executor: Executor::Threads },
                 OpenReport { torn, set_aside },
             ))
         });
-        let opened = opened
-            .await
-            .map_err(|e| OpenError::io("opening the data directory", dir, e))?;
+        let opened =
+            opened.await.map_err(|e| OpenError::io("opening the data directory", dir, e))?;
         let (cfg, env, report) = opened?;
         let mut host = Host::open_with_among(cfg, env, transport).await?;
         host.report = report;
@@ -320,13 +301,9 @@ impl Host {
         cfg.check_with(&*transport)?;
         let stats = Arc::new(LogStats::default());
         let failed = watch::Sender::new(None);
-        let (writer, guard) = LogWriter::start(
-            env.log.clone(),
-            &env.executor,
-            stats.clone(),
-            failed.clone(),
-        )
-        .map_err(|e| OpenError::io("starting the log writer", env.log.place(), e))?;
+        let (writer, guard) =
+            LogWriter::start(env.log.clone(), &env.executor, stats.clone(), failed.clone())
+                .map_err(|e| OpenError::io("starting the log writer", env.log.place(), e))?;
         let (requests, requested) = mpsc::unbounded_channel();
         let purge = Arc::new(PurgeSignal::default());
         let shared = Arc::new(HostShared {
@@ -352,12 +329,7 @@ impl Host {
         tokio::spawn(upkeep::look_after(Arc::downgrade(&shared)));
         tokio::spawn(probing::run(Arc::downgrade(&shared)));
         let purging = Mutex::new(upkeep::start_purging(&shared)?);
-        Ok(Host {
-            shared,
-            report: OpenReport::default(),
-            purging,
-            _writer: guard,
-        })
+        Ok(Host { shared, report: OpenReport::default(), purging, _writer: guard })
     }
 
     pub fn report(&self) -> &OpenReport {
@@ -467,10 +439,7 @@ impl HostShared {
             if largest.is_none_or(|(most, _)| bytes > most) {
                 largest = Some((bytes, group));
             }
-            let every = self
-                .cfg
-                .checkpoint_every
-                .saturating_mul(if turns > 0 { 1 } else { 2 });
+            let every = self.cfg.checkpoint_every.saturating_mul(if turns > 0 { 1 } else { 2 });
             if group.replica().is_due(every) {
                 turns = turns.saturating_sub(1);
                 self.ask(group);

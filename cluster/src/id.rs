@@ -30,10 +30,7 @@ impl GroupId {
 
     /// The shard that this group replicates; `None` for the catalog and for numbers beyond the last possible shard.
     pub fn shard(self) -> Option<ShardId> {
-        self.0
-            .checked_sub(1)
-            .and_then(|n| u16::try_from(n).ok())
-            .map(ShardId)
+        self.0.checked_sub(1).and_then(|n| u16::try_from(n).ok()).map(ShardId)
     }
 }
 
@@ -75,10 +72,7 @@ mod tests {
     fn group_and_shard_ids_convert_both_ways() {
         assert_eq!(GroupId::CATALOG.shard(), None);
         assert_eq!(GroupId::of_shard(ShardId(0)), GroupId(1));
-        assert_eq!(
-            GroupId::of_shard(ShardId(u16::MAX)).shard(),
-            Some(ShardId(u16::MAX))
-        );
+        assert_eq!(GroupId::of_shard(ShardId(u16::MAX)).shard(), Some(ShardId(u16::MAX)));
         assert_eq!(GroupId(70_000).shard(), None);
         assert_eq!(GroupId(0).to_string(), "catalog");
         assert_eq!(GroupId(4).to_string(), "shard 3");

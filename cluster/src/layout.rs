@@ -41,17 +41,12 @@ impl Layout {
     /// Validates and creates a layout. Versions start at 1.
     pub fn new(version: u64, shards: Vec<Vec<NodeId>>) -> Result<Layout, LayoutError> {
         if !shards.len().is_power_of_two() || shards.len() > MAX_SHARDS {
-            return Err(LayoutError::Shards {
-                found: shards.len(),
-            });
+            return Err(LayoutError::Shards { found: shards.len() });
         }
         for (voters, number) in shards.iter().zip(0..) {
             let shard = ShardId(number);
             if voters.is_empty() || voters.len() > MAX_VOTERS {
-                return Err(LayoutError::Voters {
-                    shard,
-                    found: voters.len(),
-                });
+                return Err(LayoutError::Voters { shard, found: voters.len() });
             }
             let mut seen = BTreeSet::new();
             if let Some(node) = voters.iter().find(|node| !seen.insert(**node)) {
@@ -74,16 +69,10 @@ impl Layout {
     /// is lost.
     pub fn follow(&self, version: u64, shards: Vec<Vec<NodeId>>) -> Result<Layout, LayoutError> {
         if version != self.version + 1 {
-            return Err(LayoutError::Version {
-                found: version,
-                current: self.version,
-            });
+            return Err(LayoutError::Version { found: version, current: self.version });
         }
         if shards.len() != self.shards.len() {
-            return Err(LayoutError::Resized {
-                found: shards.len(),
-                current: self.shards.len(),
-            });
+            return Err(LayoutError::Resized { found: shards.len(), current: self.shards.len() });
         }
         Layout::new(version, shards)
     }
@@ -100,9 +89,7 @@ impl Layout {
 
     /// A shard's voters, with the preferred owner first. Empty for an unknown shard.
     pub fn voters(&self, shard: ShardId) -> &[NodeId] {
-        self.shards
-            .get(usize::from(shard.0))
-            .map_or(&[], Vec::as_slice)
+        self.shards.get(usize::from(shard.0)).map_or(&[], Vec::as_slice)
     }
 
     /// The preferred owner of a shard.
@@ -138,14 +125,8 @@ mod tests {
             why(vec![vec![1]; 3]),
             "a layout of 3 shards, expected a power of two, 1 to 32768"
         );
-        assert_eq!(
-            why(vec![]),
-            "a layout of 0 shards, expected a power of two, 1 to 32768"
-        );
-        assert_eq!(
-            why(vec![vec![1], vec![]]),
-            "shard 1 has 0 voters, expected 1 to 7"
-        );
+        assert_eq!(why(vec![]), "a layout of 0 shards, expected a power of two, 1 to 32768");
+        assert_eq!(why(vec![vec![1], vec![]]), "shard 1 has 0 voters, expected 1 to 7");
         assert_eq!(
             why(vec![vec![1, 2, 1]]),
             "shard 0 names node 1 twice, expected each voter once"
@@ -155,29 +136,17 @@ mod tests {
     #[test]
     fn a_layout_follows_another_version_of_the_same_shards() {
         let first = Layout::new(1, vec![vec![1, 2, 3], vec![2, 3, 1]]).expect("a layout");
-        let next = first
-            .follow(2, vec![vec![1, 2, 4], vec![2, 3, 1]])
-            .expect("one voter changed");
+        let next = first.follow(2, vec![vec![1, 2, 4], vec![2, 3, 1]]).expect("one voter changed");
         assert_eq!(
-            (
-                next.version(),
-                next.owner(ShardId(0)),
-                next.owner(ShardId(9))
-            ),
+            (next.version(), next.owner(ShardId(0)), next.owner(ShardId(9))),
             (2, Some(1), None)
         );
         assert_eq!(next.shards_of(4).collect::<Vec<_>>(), [ShardId(0)]);
         assert_eq!(next.nodes(), BTreeSet::from([1, 2, 3, 4]));
         let why = |version, shards| {
-            first
-                .follow(version, shards)
-                .expect_err("does not follow")
-                .to_string()
+            first.follow(version, shards).expect_err("does not follow").to_string()
         };
-        assert_eq!(
-            why(3, vec![]),
-            "layout version 3 cannot follow version 1, expected 2"
-        );
+        assert_eq!(why(3, vec![]), "layout version 3 cannot follow version 1, expected 2");
         assert_eq!(
             why(2, vec![vec![1]; 4]),
             "a layout of 4 shards cannot follow one of 2, because the number of shards is fixed"
@@ -187,9 +156,7 @@ mod tests {
             "shard 0 names node 4 twice, expected each voter once"
         );
         let alone = Layout::alone(2, 1).expect("a layout");
-        let moved = alone
-            .follow(2, vec![vec![2], vec![3, 4, 5]])
-            .expect("every voter changed");
+        let moved = alone.follow(2, vec![vec![2], vec![3, 4, 5]]).expect("every voter changed");
         assert_eq!(moved.nodes(), BTreeSet::from([2, 3, 4, 5]));
     }
 

@@ -88,18 +88,13 @@ struct BadResponse {
 
 impl Peer {
     fn odd(&self, why: impl Into<String>) -> AskError {
-        unreachable(&BadResponse {
-            node: self.target,
-            why: why.into(),
-        })
+        unreachable(&BadResponse { node: self.target, why: why.into() })
     }
 
     async fn ask(&self, body: FrameBody, option: &RPCOption) -> Result<FrameBody, AskError> {
         let network = &self.network;
         let within = patience(option.hard_ttl());
-        let asked = network
-            .transport
-            .ask(self.target, network.group, body, within);
+        let asked = network.transport.ask(self.target, network.group, body, within);
         self.answer(asked.await)
     }
 
@@ -142,12 +137,7 @@ impl RaftNetworkFactory<TypeConfig> for Network {
     type Network = Peer;
 
     async fn new_client(&mut self, target: NodeId, _node: &EmptyNode) -> Peer {
-        Peer {
-            network: self.clone(),
-            target,
-            appending: None,
-            notices: CommitNotices::default(),
-        }
+        Peer { network: self.clone(), target, appending: None, notices: CommitNotices::default() }
     }
 }
 
@@ -159,11 +149,8 @@ impl RaftNetwork<TypeConfig> for Peer {
     ) -> Result<AppendEntriesResponse<NodeId>, AskError> {
         if self.notices.may_defer(&rpc) {
             let (frame, _) = wire::append(&rpc, APPEND_BYTES);
-            let (transport, target, group) = (
-                self.network.transport.clone(),
-                self.target,
-                self.network.group,
-            );
+            let (transport, target, group) =
+                (self.network.transport.clone(), self.target, self.network.group);
             // If the notice is lost, the next heartbeat carries the commit index.
             self.notices.defer(async move {
                 drop(transport.ask(target, group, frame, option.hard_ttl()).await)
@@ -180,18 +167,12 @@ impl RaftNetwork<TypeConfig> for Peer {
             (self.ask(frame, &option).await?, end)
         } else {
             let network = &self.network;
-            let asks = |frame, within| {
-                network
-                    .transport
-                    .ask(self.target, network.group, frame, within)
-            };
+            let asks =
+                |frame, within| network.transport.ask(self.target, network.group, frame, within);
             let mut beat = None;
             if self.appending.as_ref().is_some_and(|a| a.covers(&rpc)) {
                 // openraft counts the retry as a heartbeat, so the follower must receive one.
-                let rpc = AppendEntriesRequest {
-                    entries: Vec::new(),
-                    ..rpc
-                };
+                let rpc = AppendEntriesRequest { entries: Vec::new(), ..rpc };
                 let (frame, _) = wire::append(&rpc, APPEND_BYTES);
                 beat = Some(asks(frame, option.hard_ttl()));
             } else {
@@ -229,12 +210,7 @@ impl RaftNetwork<TypeConfig> for Peer {
             }
             AppendEntriesResponse::Success => {
                 if has_entries {
-                    self.notices.confirm(Confirmed {
-                        vote,
-                        last,
-                        committed,
-                        sent,
-                    });
+                    self.notices.confirm(Confirmed { vote, last, committed, sent });
                 }
                 Ok(AppendEntriesResponse::Success)
             }

@@ -114,20 +114,12 @@ pub enum PlanError {
     #[error(
         "{shard} includes node {node}, which is not among the nodes {known:?}; list it too, as dead if it will not return"
     )]
-    Unknown {
-        shard: ShardId,
-        node: NodeId,
-        known: Vec<NodeId>,
-    },
+    Unknown { shard: ShardId, node: NodeId, known: Vec<NodeId> },
     /// No node is active.
     #[error(
         "no node would be left to hold replicas (draining: {draining:?}, dead: {dead:?}, joining: {joining:?}); add a node and wait until it is active, or keep one of the draining nodes"
     )]
-    NoNodes {
-        draining: Vec<NodeId>,
-        dead: Vec<NodeId>,
-        joining: Vec<NodeId>,
-    },
+    NoNodes { draining: Vec<NodeId>, dead: Vec<NodeId>, joining: Vec<NodeId> },
     /// A shard has no live majority.
     #[error(
         "nodes {dead:?} of the voters {voters:?} of {shard} are dead, and its members cannot be changed without a majority{}; bring one of them back, or wait until their replicas have moved before removing them", if *shards > 1 { format!(" (this affects {shards} shards)") } else { String::new() }
@@ -162,9 +154,7 @@ pub fn plan(
     wishes: PlacementPolicy,
 ) -> Result<Plan, PlanError> {
     if !(1..=MAX_VOTERS).contains(&wishes.replicas) {
-        return Err(PlanError::Replicas {
-            found: wishes.replicas,
-        });
+        return Err(PlanError::Replicas { found: wishes.replicas });
     }
     let mut known: BTreeMap<NodeId, &PlanNode> = BTreeMap::new();
     for node in nodes {
@@ -174,10 +164,7 @@ pub fn plan(
     }
     let shards = || (0..current.shards()).map(ShardId);
     for shard in shards() {
-        let strange = current
-            .voters(shard)
-            .iter()
-            .find(|v| !known.contains_key(v));
+        let strange = current.voters(shard).iter().find(|v| !known.contains_key(v));
         if let Some(node) = strange {
             return Err(PlanError::Unknown {
                 shard,
@@ -200,18 +187,11 @@ pub fn plan(
     }
     let replicas = wishes.replicas.min(active.len());
     let dead: BTreeSet<NodeId> = of(Standing::Dead).into_iter().collect();
-    let stuck: Vec<Stuck> = shards()
-        .filter_map(|shard| stuck(shard, current.voters(shard), &dead))
-        .collect();
+    let stuck: Vec<Stuck> =
+        shards().filter_map(|shard| stuck(shard, current.voters(shard), &dead)).collect();
     let fixed: BTreeSet<ShardId> = stuck.iter().map(|stuck| stuck.shard).collect();
-    let on_ring = |id: &NodeId| RingNode {
-        id: *id,
-        zone: known[id].zone.clone(),
-    };
-    let ring = Ring::new(
-        &active.iter().map(on_ring).collect::<Vec<_>>(),
-        VIRTUAL_NODES,
-    );
+    let on_ring = |id: &NodeId| RingNode { id: *id, zone: known[id].zone.clone() };
+    let ring = Ring::new(&active.iter().map(on_ring).collect::<Vec<_>>(), VIRTUAL_NODES);
     let voters = places::assign(current, &ring, replicas, &fixed);
     let moves = order::moves(current, &voters, &dead, &active, replicas);
     let target = if moves.is_empty() {
@@ -220,24 +200,11 @@ pub fn plan(
         let next = current.follow(current.version() + 1, voters);
         next.map_err(PlanError::Layout)?
     };
-    Ok(Plan {
-        target,
-        moves,
-        replicas,
-        stuck,
-    })
+    Ok(Plan { target, moves, replicas, stuck })
 }
 
 /// Reports the shard as stuck if it has no live majority.
 fn stuck(shard: ShardId, voters: &[NodeId], dead: &BTreeSet<NodeId>) -> Option<Stuck> {
-    let gone: Vec<NodeId> = voters
-        .iter()
-        .filter(|v| dead.contains(v))
-        .copied()
-        .collect();
-    (gone.len() * 2 >= voters.len()).then(|| Stuck {
-        shard,
-        voters: voters.to_vec(),
-        dead: gone,
-    })
+    let gone: Vec<NodeId> = voters.iter().filter(|v| dead.contains(v)).copied().collect();
+    (gone.len() * 2 >= voters.len()).then(|| Stuck { shard, voters: voters.to_vec(), dead: gone })
 }

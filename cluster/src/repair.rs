@@ -52,11 +52,7 @@ pub struct Repaired {
 impl fmt::Display for Report {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let bytes: u64 = self.files.iter().map(|file| file.good_bytes).sum();
-        writeln!(
-            f,
-            "{} log files, {bytes} bytes of valid records",
-            self.files.len()
-        )?;
+        writeln!(f, "{} log files, {bytes} bytes of valid records", self.files.len())?;
         let Some(damage) = &self.damage else {
             return writeln!(f, "no damage");
         };
@@ -74,11 +70,7 @@ impl fmt::Display for Report {
         writeln!(f, "truncating the log there would lose:")?;
         for loss in &self.losses {
             let from = loss.kept_to.map_or(0, |kept| kept + 1);
-            writeln!(
-                f,
-                "  {}: at least entries {from} to {}",
-                loss.group, loss.lost_to
-            )?;
+            writeln!(f, "  {}: at least entries {from} to {}", loss.group, loss.lost_to)?;
         }
         writeln!(f, "  and whatever the damaged record itself held")?;
         writeln!(f, "{}", damage_advice("the log can be truncated there"))
@@ -98,22 +90,15 @@ pub fn inspect(dir: &Path) -> Result<Report, OpenError> {
         Some((at, damage)) if damage.can_be_cut => losses(&files, *at),
         _ => Vec::new(),
     };
-    Ok(Report {
-        losses,
-        damage: found.map(|(_, damage)| damage),
-        files,
-    })
+    Ok(Report { losses, damage: found.map(|(_, damage)| damage), files })
 }
 
 /// The first damage and the index of its file.
 fn first_damage(files: &[FileScan]) -> Option<(usize, Damage)> {
     // Check rewrite files first, because their entries have no other copy.
     for row in [FileQueue::Rewrite, FileQueue::Append] {
-        let of_row: Vec<(usize, &FileScan)> = files
-            .iter()
-            .enumerate()
-            .filter(|(_, f)| f.row == row)
-            .collect();
+        let of_row: Vec<(usize, &FileScan)> =
+            files.iter().enumerate().filter(|(_, f)| f.row == row).collect();
         for (place, (index, file)) in of_row.iter().enumerate() {
             let can_be_cut = row == FileQueue::Append;
             let damage = |what: String, can_be_cut: bool| Damage {
@@ -127,13 +112,7 @@ fn first_damage(files: &[FileScan]) -> Option<(usize, Damage)> {
             {
                 let what = format!("file {} is missing before it", before.number + 1);
                 // Keep the files before the gap, and discard everything from this file on.
-                return Some((
-                    *index,
-                    Damage {
-                        offset: 0,
-                        ..damage(what, can_be_cut)
-                    },
-                ));
+                return Some((*index, Damage { offset: 0, ..damage(what, can_be_cut) }));
             }
             let last = place + 1 == of_row.len();
             let what = match &file.rest {
@@ -173,11 +152,7 @@ fn losses(files: &[FileScan], at: usize) -> Vec<Loss> {
     }
     lost.into_iter()
         .filter(|(group, last)| kept.get(group).is_none_or(|kept| kept < last))
-        .map(|(group, lost_to)| Loss {
-            group,
-            kept_to: kept.get(&group).copied(),
-            lost_to,
-        })
+        .map(|(group, lost_to)| Loss { group, kept_to: kept.get(&group).copied(), lost_to })
         .collect()
 }
 
@@ -190,10 +165,7 @@ pub fn apply(dir: &Path) -> Result<Repaired, OpenError> {
     let Some(damage) = report.damage else {
         return Err(OpenError::Config {
             name: "repair".to_owned(),
-            why: format!(
-                "the log in {} is intact, so there is nothing to repair",
-                dir.display()
-            ),
+            why: format!("the log in {} is intact, so there is nothing to repair", dir.display()),
         });
     };
     if !damage.can_be_cut {
@@ -207,15 +179,9 @@ pub fn apply(dir: &Path) -> Result<Repaired, OpenError> {
         });
     }
     let mut set_aside = Vec::new();
-    let append: Vec<&FileScan> = report
-        .files
-        .iter()
-        .filter(|f| f.row == FileQueue::Append)
-        .collect();
-    let first = append
-        .iter()
-        .position(|f| f.path == damage.file)
-        .unwrap_or(append.len());
+    let append: Vec<&FileScan> =
+        report.files.iter().filter(|f| f.row == FileQueue::Append).collect();
+    let first = append.iter().position(|f| f.path == damage.file).unwrap_or(append.len());
     // Work from newest to oldest and truncate last, so that the damage is still detected if the repair is interrupted.
     for (place, file) in append.iter().enumerate().skip(first).rev() {
         let aside = free_name(&file.path);
@@ -239,8 +205,5 @@ fn free_name(path: &Path) -> PathBuf {
     let name = path.file_name().and_then(|n| n.to_str()).unwrap_or("log");
     let named = |n: u32| path.with_file_name(format!("{name}.damaged-{n}"));
     // The range is unbounded, so a free name is always found.
-    (1..)
-        .map(named)
-        .find(|aside| !aside.exists())
-        .unwrap_or_else(|| named(0))
+    (1..).map(named).find(|aside| !aside.exists()).unwrap_or_else(|| named(0))
 }

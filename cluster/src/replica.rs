@@ -187,10 +187,7 @@ impl Replica {
     pub(crate) fn load(&self, log: &GroupLog) -> Result<Opened, OpenError> {
         let damage = match self.load_checkpoint(log) {
             Ok(Some(at)) => {
-                return Ok(Opened {
-                    source: Source::Checkpoint { at },
-                    damage: None,
-                });
+                return Ok(Opened { source: Source::Checkpoint { at }, damage: None });
             }
             Ok(None) => None,
             Err(fault) => {
@@ -210,10 +207,7 @@ impl Replica {
                 machine.restore_end(None)
             });
             begun.map_err(|why| self.broken(why))?;
-            return Ok(Opened {
-                source: Source::Log,
-                damage,
-            });
+            return Ok(Opened { source: Source::Log, damage });
         }
         let rebuilt = self
             .guard(|machine| {
@@ -243,12 +237,7 @@ impl Replica {
         state.full_next = true;
         drop(state);
         self.applied.send_replace(at.map(Position::from));
-        Ok(Opened {
-            source: Source::History {
-                at: at.map(Position::from),
-            },
-            damage,
-        })
+        Ok(Opened { source: Source::History { at: at.map(Position::from) }, damage })
     }
 
     fn load_checkpoint(&self, log: &GroupLog) -> Result<Option<Option<Position>>, StoreFault> {
@@ -262,10 +251,7 @@ impl Replica {
                 shown(at),
                 shown(log.purged())
             );
-            return Err(StoreFault {
-                what,
-                damaged: true,
-            });
+            return Err(StoreFault { what, damaged: true });
         }
         self.restore(&manifest)?;
         let mut state = self.state.lock();
@@ -279,10 +265,7 @@ impl Replica {
     }
 
     fn restore(&self, manifest: &Manifest) -> Result<(), StoreFault> {
-        let fault = |what: String| StoreFault {
-            what,
-            damaged: true,
-        };
+        let fault = |what: String| StoreFault { what, damaged: true };
         let at = manifest.log_id().map(Position::from);
         self.guard(|machine| {
             machine.restore_begin();
@@ -329,9 +312,8 @@ impl Replica {
         self: Arc<Self>,
     ) -> Result<IncomingCheckpoint, CheckpointError> {
         let replica = self.clone();
-        let beginning = self.on_store("starting to receive a snapshot", move || {
-            replica.begin_received_now()
-        });
+        let beginning =
+            self.on_store("starting to receive a snapshot", move || replica.begin_received_now());
         beginning.await
     }
 
@@ -348,10 +330,7 @@ impl Replica {
     }
 
     fn broken(&self, why: String) -> OpenError {
-        OpenError::Machine {
-            group: self.group,
-            why,
-        }
+        OpenError::Machine { group: self.group, why }
     }
 
     fn unusable(&self, damage: Option<&str>, why: &str) -> OpenError {
@@ -468,11 +447,8 @@ impl Replica {
     }
 
     fn stop(&self, at: LogId, why: String) -> StorageError {
-        let reason = format!(
-            "entry {} of {} cannot be applied: {why}",
-            Position::from(at),
-            self.group
-        );
+        let reason =
+            format!("entry {} of {} cannot be applied: {why}", Position::from(at), self.group);
         tracing::error!(%reason, "this replica is stopping; the others continue");
         *self.broken.lock() = Some(reason.clone());
         StorageIoError::apply(at, AnyError::error(reason)).into()
@@ -505,12 +481,8 @@ pub(crate) fn guarded<T>(
     machine: &dyn Machine,
     call: impl FnOnce(&dyn Machine) -> Result<T, String>,
 ) -> Result<T, String> {
-    catch_unwind(AssertUnwindSafe(|| call(machine))).unwrap_or_else(|panic| {
-        Err(format!(
-            "the state machine panicked: {}",
-            panic_text(&*panic)
-        ))
-    })
+    catch_unwind(AssertUnwindSafe(|| call(machine)))
+        .unwrap_or_else(|panic| Err(format!("the state machine panicked: {}", panic_text(&*panic))))
 }
 
 fn shown(at: Option<LogId>) -> String {

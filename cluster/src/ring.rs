@@ -70,11 +70,7 @@ impl Ring {
         points.sort_unstable();
         let names: BTreeSet<&str> = nodes.values().copied().collect();
         let numbered = |(id, zone)| (id, names.iter().take_while(|name| **name != zone).count());
-        Ring {
-            points,
-            zones: nodes.into_iter().map(numbered).collect(),
-            zone_count: names.len(),
-        }
+        Ring { points, zones: nodes.into_iter().map(numbered).collect(), zone_count: names.len() }
     }
 
     /// Every node once, clockwise from the shard's position. Adding or removing a node never reorders the others.
@@ -148,12 +144,7 @@ mod tests {
     use proptest::prelude::*;
 
     fn nodes(count: u64, zones: u64) -> Vec<RingNode> {
-        (1..=count)
-            .map(|id| RingNode {
-                id,
-                zone: format!("z{}", id % zones.max(1)),
-            })
-            .collect()
+        (1..=count).map(|id| RingNode { id, zone: format!("z{}", id % zones.max(1)) }).collect()
     }
 
     fn loads(placed: &[Vec<NodeId>]) -> (BTreeMap<NodeId, usize>, BTreeMap<NodeId, usize>) {
@@ -181,14 +172,8 @@ mod tests {
 
     #[test]
     fn one_node_gets_everything() {
-        assert_eq!(
-            Ring::new(&nodes(1, 1), VIRTUAL_NODES).propose(4, 3),
-            vec![vec![1]; 4]
-        );
-        assert_eq!(
-            Ring::new(&[], VIRTUAL_NODES).propose(2, 3),
-            vec![Vec::<NodeId>::new(); 2]
-        );
+        assert_eq!(Ring::new(&nodes(1, 1), VIRTUAL_NODES).propose(4, 3), vec![vec![1]; 4]);
+        assert_eq!(Ring::new(&[], VIRTUAL_NODES).propose(2, 3), vec![Vec::<NodeId>::new(); 2]);
     }
 
     #[test]
@@ -197,11 +182,8 @@ mod tests {
         let placed = Ring::new(&nodes(5, 5), VIRTUAL_NODES).propose(8, 3);
         assert_eq!(
             placed,
-            Ring::new(
-                &nodes(5, 5).into_iter().rev().collect::<Vec<_>>(),
-                VIRTUAL_NODES
-            )
-            .propose(8, 3)
+            Ring::new(&nodes(5, 5).into_iter().rev().collect::<Vec<_>>(), VIRTUAL_NODES)
+                .propose(8, 3)
         );
         let text = placed
             .iter()

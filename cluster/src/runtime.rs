@@ -71,9 +71,7 @@ pub struct Rng;
 impl Rng {
     pub fn draw(&mut self) -> u64 {
         STATE.with(|state| {
-            let before = state
-                .get()
-                .unwrap_or_else(|| RandomState::new().build_hasher().finish());
+            let before = state.get().unwrap_or_else(|| RandomState::new().build_hasher().finish());
             let next = before.wrapping_add(0x9e37_79b9_7f4a_7c15);
             state.set(Some(next));
             mix(next)
@@ -181,10 +179,7 @@ mod tests {
         let after = |ms| start + Duration::from_millis(ms);
         // Deadlines at, just after and shortly before 150 ms all round to 150 ms.
         assert_eq!(together(after(150)), after(150));
-        assert_eq!(
-            together(after(150) + Duration::from_micros(900)),
-            after(150)
-        );
+        assert_eq!(together(after(150) + Duration::from_micros(900)), after(150));
         assert_eq!(together(after(126)), after(150));
     }
 

@@ -70,28 +70,18 @@ impl Machine for Nothing {
 
 fn parts(dir: &TempDir, cache_bytes: usize) -> (WriterGuard, LogWriter, GroupLog, StateMachine) {
     let cfg = HostConfig::default();
-    let (log, torn) = EngineLog::open(
-        &dir.path().join("log"),
-        &cfg.log_files,
-        Arc::new(DefaultFileSystem),
-    )
-    .expect("a log");
+    let (log, torn) =
+        EngineLog::open(&dir.path().join("log"), &cfg.log_files, Arc::new(DefaultFileSystem))
+            .expect("a log");
     assert!(torn.is_empty());
     let log: Arc<dyn LogStore> = Arc::new(log);
     let (store, _) =
         SledStore::open(&dir.path().join("checkpoints"), 1 << 20).expect("checkpoints");
-    let (writer, guard) = LogWriter::start(
-        log,
-        &Executor::Threads,
-        Arc::default(),
-        watch::Sender::new(None),
-    )
-    .expect("a writer");
+    let (writer, guard) =
+        LogWriter::start(log, &Executor::Threads, Arc::default(), watch::Sender::new(None))
+            .expect("a writer");
     let group = GroupLog::open(GroupId(1), writer.clone(), cache_bytes).expect("a group's log");
-    let bounds = CheckpointLimits {
-        log_bytes: 1 << 20,
-        waiting_bytes: 1 << 20,
-    };
+    let bounds = CheckpointLimits { log_bytes: 1 << 20, waiting_bytes: 1 << 20 };
     let replica = Replica::new(
         GroupId(1),
         Arc::new(Nothing),
@@ -101,14 +91,7 @@ fn parts(dir: &TempDir, cache_bytes: usize) -> (WriterGuard, LogWriter, GroupLog
         Box::new(|| {}),
         Box::new(|_| {}),
     );
-    (
-        guard,
-        writer,
-        group,
-        StateMachine {
-            replica: Arc::new(replica),
-        },
-    )
+    (guard, writer, group, StateMachine { replica: Arc::new(replica) })
 }
 
 struct Builder {
@@ -127,10 +110,7 @@ impl StoreBuilder<TypeConfig, GroupLog, StateMachine, (WriterGuard, TempDir)> fo
 
 #[test]
 fn the_log_and_the_replica_pass_openrafts_suite() {
-    Suite::test_all(Builder {
-        cache_bytes: 1 << 20,
-    })
-    .expect("the suite passes");
+    Suite::test_all(Builder { cache_bytes: 1 << 20 }).expect("the suite passes");
 }
 
 #[test]
@@ -139,19 +119,13 @@ fn openrafts_suite_passes_without_a_cache() {
 }
 
 fn at(term: u64, index: u64) -> Position {
-    Position {
-        term,
-        node: 1,
-        index,
-    }
+    Position { term, node: 1, index }
 }
 
 fn entry(term: u64, index: u64, text: &'static str) -> crate::types::Entry {
     use crate::types::Proposal;
-    let proposal = Proposal {
-        kind: EntryKind::Decisions,
-        body: Bytes::from_static(text.as_bytes()),
-    };
+    let proposal =
+        Proposal { kind: EntryKind::Decisions, body: Bytes::from_static(text.as_bytes()) };
     crate::types::Entry {
         log_id: at(term, index).into(),
         payload: openraft::EntryPayload::Normal(proposal),
@@ -165,9 +139,7 @@ async fn a_truncation_holds_over_a_restart_and_ends_with_the_next_append() {
     let dir = tempfile::tempdir().expect("a folder");
     {
         let (_guard, writer, mut log, _sm) = parts(&dir, 0);
-        log.blocking_append((0..10).map(|n| entry(1, n, "old")))
-            .await
-            .expect("appends");
+        log.blocking_append((0..10).map(|n| entry(1, n, "old"))).await.expect("appends");
         log.truncate(at(1, 6).into()).await.expect("truncates");
         assert_eq!(log.try_get_log_entries(..).await.expect("reads").len(), 6);
         writer.close().await;
@@ -175,35 +147,17 @@ async fn a_truncation_holds_over_a_restart_and_ends_with_the_next_append() {
     {
         // The truncated entries are still in the store, but `MetaKey::End` hides them.
         let (_guard, writer, mut log, _sm) = parts(&dir, 0);
-        assert_eq!(
-            log.last().map(Position::from),
-            Some(Position {
-                term: 1,
-                node: 1,
-                index: 5
-            })
-        );
+        assert_eq!(log.last().map(Position::from), Some(Position { term: 1, node: 1, index: 5 }));
         assert_eq!(log.try_get_log_entries(5..9).await.expect("reads").len(), 1);
-        log.blocking_append([entry(2, 6, "new")])
-            .await
-            .expect("appends");
+        log.blocking_append([entry(2, 6, "new")]).await.expect("appends");
         writer.close().await;
     }
     {
         let (_guard, writer, mut log, _sm) = parts(&dir, 0);
-        assert_eq!(
-            log.last().map(Position::from),
-            Some(Position {
-                term: 2,
-                node: 1,
-                index: 6
-            })
-        );
+        assert_eq!(log.last().map(Position::from), Some(Position { term: 2, node: 1, index: 6 }));
         let all = log.try_get_log_entries(..).await.expect("reads");
         assert_eq!(
-            all.iter()
-                .map(|e| e.log_id.leader_id.term)
-                .collect::<Vec<_>>(),
+            all.iter().map(|e| e.log_id.leader_id.term).collect::<Vec<_>>(),
             [1, 1, 1, 1, 1, 1, 2]
         );
         // Truncate the whole log.
@@ -225,17 +179,12 @@ async fn a_bounded_read_is_never_empty() {
         let first = log.last().map_or(0, |id| id.index + 1);
         let large: &'static str = Box::leak("x".repeat(400 << 10).into_boxed_str());
         for n in 0..6 {
-            log.blocking_append([entry(1, first + n, large)])
-                .await
-                .expect("appends");
+            log.blocking_append([entry(1, first + n, large)]).await.expect("appends");
         }
         let mut next = first;
         let mut reads = 0;
         while next < first + 6 {
-            let some = log
-                .limited_get_log_entries(next, first + 6)
-                .await
-                .expect("reads");
+            let some = log.limited_get_log_entries(next, first + 6).await.expect("reads");
             assert!(
                 (1..=3).contains(&some.len()),
                 "{} entries with a cache of {cache_bytes}",
@@ -257,32 +206,22 @@ async fn purging_keeps_the_bytes_asked_for() {
     let (_guard, _writer, mut log, _sm) = parts(&dir, 1 << 20);
     let text: &'static str = Box::leak("x".repeat(10 << 10).into_boxed_str());
     for n in 0..100 {
-        log.blocking_append([entry(1, n, text)])
-            .await
-            .expect("appends");
+        log.blocking_append([entry(1, n, text)]).await.expect("appends");
     }
     assert_eq!(log.purge_upto(99, 0), 99);
     assert_eq!(log.purge_upto(50, 0), 50);
     let upto = log.purge_upto(99, 500 << 10);
     let kept = (99 - upto) * (10 << 10);
-    assert!(
-        (500 << 10..=640 << 10).contains(&kept),
-        "{kept} bytes stay behind {upto}"
-    );
-    assert_eq!(
-        log.purge_upto(99, 10 << 20),
-        0,
-        "less than what is to be kept was written"
-    );
+    assert!((500 << 10..=640 << 10).contains(&kept), "{kept} bytes stay behind {upto}");
+    assert_eq!(log.purge_upto(99, 10 << 20), 0, "less than what is to be kept was written");
 }
 
 #[tokio::test(start_paused = true)]
 async fn what_a_truncation_replaced_is_never_read_again() {
     use openraft::RaftLogReader;
     use openraft::storage::RaftLogStorageExt;
-    let executor = Executor::Tasks {
-        write_takes: Arc::new(|| std::time::Duration::from_millis(1)),
-    };
+    let executor =
+        Executor::Tasks { write_takes: Arc::new(|| std::time::Duration::from_millis(1)) };
     let log = Arc::new(crate::sim::SimLog::new());
     let (writer, _guard) =
         LogWriter::start(log, &executor, Arc::default(), watch::Sender::new(None)).expect("starts");
@@ -295,10 +234,8 @@ async fn what_a_truncation_replaced_is_never_read_again() {
     );
     appended.and(cut).expect("both are written");
     // Read the entry before it is durable, with a cache size of zero.
-    let (appended, read) = tokio::join!(
-        log.blocking_append([entry(2, 7, "new")]),
-        reader.try_get_log_entries(7..8)
-    );
+    let (appended, read) =
+        tokio::join!(log.blocking_append([entry(2, 7, "new")]), reader.try_get_log_entries(7..8));
     appended.expect("is written");
     assert_eq!(read.expect("reads"), [entry(2, 7, "new")]);
 }
@@ -308,35 +245,22 @@ async fn a_replica_that_joins_again_knows_what_the_one_before_it_had() {
     use crate::log::{LogStore, MetaKey, Op};
     use crate::types::Vote;
     use openraft::storage::RaftLogStorageExt;
-    let executor = Executor::Tasks {
-        write_takes: Arc::new(|| std::time::Duration::from_millis(1)),
-    };
+    let executor =
+        Executor::Tasks { write_takes: Arc::new(|| std::time::Duration::from_millis(1)) };
     let store = Arc::new(crate::sim::SimLog::new());
-    let (writer, _guard) = LogWriter::start(
-        store.clone(),
-        &executor,
-        Arc::default(),
-        watch::Sender::new(None),
-    )
-    .expect("starts");
+    let (writer, _guard) =
+        LogWriter::start(store.clone(), &executor, Arc::default(), watch::Sender::new(None))
+            .expect("starts");
     let open = || GroupLog::open(GroupId(1), writer.clone(), 0).expect("a group's log");
     let mut log = open();
     let mut vote = Vote::new(2, 1);
     vote.commit();
     log.save_vote(&vote).await.expect("is written");
-    log.blocking_append((0..10).map(|n| entry(2, n, "old")))
-        .await
-        .expect("is written");
+    log.blocking_append((0..10).map(|n| entry(2, n, "old"))).await.expect("is written");
     let left = log.leave();
     let value = crate::format::encode_left(&left);
-    let put = Op::Put {
-        group: GroupId(1),
-        key: MetaKey::Left,
-        value,
-    };
-    store
-        .write(&[Op::Clean { group: GroupId(1) }, put])
-        .expect("is written");
+    let put = Op::Put { group: GroupId(1), key: MetaKey::Left, value };
+    store.write(&[Op::Clean { group: GroupId(1) }, put]).expect("is written");
     let mut log = open();
     assert_eq!((log.last(), log.is_new()), (None, false));
     // The vote is kept, but as uncommitted.
@@ -347,8 +271,6 @@ async fn a_replica_that_joins_again_knows_what_the_one_before_it_had() {
         .expect("is written");
     assert_eq!(log.behind_left(), Some(at(2, 9).into()));
     assert_eq!(log.leave(), left, "forgotten again before it had caught up");
-    log.blocking_append([entry(3, 10, "of a later leader")])
-        .await
-        .expect("is written");
+    log.blocking_append([entry(3, 10, "of a later leader")]).await.expect("is written");
     assert_eq!(log.behind_left(), None);
 }

@@ -53,11 +53,7 @@ pub enum TransportError {
     #[error("node {node} did not respond within {} ms", within.as_millis())]
     Late { node: NodeId, within: Duration },
     #[error("a frame for node {node} has {bytes} bytes, the limit message_bytes is {limit}")]
-    TooLarge {
-        node: NodeId,
-        bytes: usize,
-        limit: usize,
-    },
+    TooLarge { node: NodeId, bytes: usize, limit: usize },
 }
 
 /// Handles requests from other nodes.
@@ -202,8 +198,5 @@ impl Transport for Unconnected {
 }
 
 fn alone(node: NodeId) -> TransportError {
-    TransportError::Unreachable {
-        node,
-        why: "this host was opened without a transport".to_owned(),
-    }
+    TransportError::Unreachable { node, why: "this host was opened without a transport".to_owned() }
 }

@@ -33,9 +33,7 @@ pub struct SnapshotHandle {
 
 impl std::fmt::Debug for SnapshotHandle {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("SnapshotHandle")
-            .field("manifest", &self.manifest)
-            .finish_non_exhaustive()
+        f.debug_struct("SnapshotHandle").field("manifest", &self.manifest).finish_non_exhaustive()
     }
 }
 
@@ -63,11 +61,7 @@ pub(crate) type SnapshotMeta = openraft::SnapshotMeta<NodeId, openraft::EmptyNod
 
 impl From<LogId> for Position {
     fn from(id: LogId) -> Self {
-        Position {
-            term: id.leader_id.term,
-            node: id.leader_id.node_id,
-            index: id.index,
-        }
+        Position { term: id.leader_id.term, node: id.leader_id.node_id, index: id.index }
     }
 }
 

@@ -20,18 +20,12 @@ const MAX_MEMBERS: usize = 1024;
 
 /// Rejects a request, with a reason for the logs of both nodes.
 pub(crate) fn refused(why: impl Into<String>) -> FrameBody {
-    FrameBody::Refused(proto::Refused {
-        why: why.into(),
-        behind: false,
-    })
+    FrameBody::Refused(proto::Refused { why: why.into(), behind: false })
 }
 
 /// Rejects a request that can be retried once this node has caught up.
 pub(crate) fn behind(why: impl Into<String>) -> FrameBody {
-    FrameBody::Refused(proto::Refused {
-        why: why.into(),
-        behind: true,
-    })
+    FrameBody::Refused(proto::Refused { why: why.into(), behind: true })
 }
 
 fn position(at: Option<LogId>) -> Option<proto::LogPosition> {
@@ -40,10 +34,9 @@ fn position(at: Option<LogId>) -> Option<proto::LogPosition> {
 
 fn log_id(what: &str, at: Option<&proto::LogPosition>) -> Result<Option<LogId>, String> {
     match at {
-        Some(at) if at.term > MAX_TERM || at.index > MAX_INDEX => Err(format!(
-            "{what} is at term {}, index {}, which is impossible",
-            at.term, at.index
-        )),
+        Some(at) if at.term > MAX_TERM || at.index > MAX_INDEX => {
+            Err(format!("{what} is at term {}, index {}, which is impossible", at.term, at.index))
+        }
         at => Ok(at.map(format::log_id)),
     }
 }
@@ -52,10 +45,7 @@ fn log_id(what: &str, at: Option<&proto::LogPosition>) -> Result<Option<LogId>, 
 fn any_vote(record: Option<&proto::VoteRecord>) -> Result<Vote, String> {
     let record = record.ok_or("the vote is missing")?;
     if record.term > MAX_TERM {
-        return Err(format!(
-            "the vote is for term {}, which is impossible",
-            record.term
-        ));
+        return Err(format!("the vote is for term {}, which is impossible", record.term));
     }
     Ok(format::vote(record))
 }
@@ -93,9 +83,7 @@ fn check_membership(membership: &Membership) -> Result<(), String> {
     }
     let members = membership.nodes().count();
     if members > MAX_MEMBERS {
-        return Err(format!(
-            "a membership names {members} nodes, the limit is {MAX_MEMBERS}"
-        ));
+        return Err(format!("a membership names {members} nodes, the limit is {MAX_MEMBERS}"));
     }
     Ok(())
 }
@@ -104,10 +92,7 @@ fn check_membership(membership: &Membership) -> Result<(), String> {
 pub(crate) fn cover(group: u64, cover: Option<&Cover>) -> Result<LogId, String> {
     let cover = cover.ok_or("the snapshot's log position is missing")?;
     if cover.group != group {
-        return Err(format!(
-            "the snapshot belongs to group {}, expected {group}",
-            cover.group
-        ));
+        return Err(format!("the snapshot belongs to group {}, expected {group}", cover.group));
     }
     let at = log_id("the snapshot", cover.at.as_ref())?.ok_or("the snapshot covers nothing")?;
     log_id("its membership", cover.membership_at.as_ref())?;
@@ -154,10 +139,7 @@ pub(crate) fn append_from(
         let entry = format::decode_entry(bytes).map_err(|e| e.to_string())?;
         let expected = last.map_or(0, |id| id.index + 1);
         if entry.log_id.index != expected || entry.log_id.index > MAX_INDEX {
-            return Err(format!(
-                "found entry {}, expected entry {expected}",
-                entry.log_id.index
-            ));
+            return Err(format!("found entry {}, expected entry {expected}", entry.log_id.index));
         }
         let leader = entry.log_id.leader_id;
         let of_vote = openraft::CommittedLeaderId::new(vote.leader_id.term, vote.leader_id.node_id);
@@ -173,12 +155,7 @@ pub(crate) fn append_from(
         last = Some(entry.log_id);
         entries.push(entry);
     }
-    Ok(AppendEntriesRequest {
-        vote,
-        prev_log_id,
-        entries,
-        leader_commit,
-    })
+    Ok(AppendEntriesRequest { vote, prev_log_id, entries, leader_commit })
 }
 
 pub(crate) fn append_answer(answer: &AppendEntriesResponse<NodeId>) -> FrameBody {
@@ -190,11 +167,7 @@ pub(crate) fn append_answer(answer: &AppendEntriesResponse<NodeId>) -> FrameBody
             (Outcome::HigherVote, None, Some(format::vote_record(vote)))
         }
     };
-    FrameBody::AppendAnswer(proto::AppendAnswer {
-        outcome: outcome.into(),
-        at,
-        vote,
-    })
+    FrameBody::AppendAnswer(proto::AppendAnswer { outcome: outcome.into(), at, vote })
 }
 
 /// Decodes a follower's response, and checks that it is possible for an append of the entries after `prev` up to `last`.
@@ -222,15 +195,12 @@ pub(crate) fn append_answer_from(
             if higher.partial_cmp(vote) == Some(std::cmp::Ordering::Greater) {
                 Ok(AppendEntriesResponse::HigherVote(higher))
             } else {
-                Err(format!(
-                    "it reported a higher vote, {higher}, which is not above {vote}"
-                ))
+                Err(format!("it reported a higher vote, {higher}, which is not above {vote}"))
             }
         }
-        Ok(Outcome::Unspecified) | Err(_) => Err(format!(
-            "it responded with unknown outcome {}, expected 1 to 4",
-            frame.outcome
-        )),
+        Ok(Outcome::Unspecified) | Err(_) => {
+            Err(format!("it responded with unknown outcome {}, expected 1 to 4", frame.outcome))
+        }
     }
 }
 
@@ -258,19 +228,12 @@ pub(crate) fn vote_answer(answer: &VoteResponse<NodeId>) -> FrameBody {
 
 pub(crate) fn vote_answer_from(frame: &proto::VoteAnswer) -> Result<VoteResponse<NodeId>, String> {
     let last = log_id("the voter's last entry", frame.last.as_ref())?;
-    Ok(VoteResponse::new(
-        any_vote(frame.vote.as_ref())?,
-        last,
-        frame.granted,
-    ))
+    Ok(VoteResponse::new(any_vote(frame.vote.as_ref())?, last, frame.granted))
 }
 
 /// Encodes a leader's request that the recipient stand for election.
 pub(crate) fn elect(vote: &Vote, last: Option<LogId>) -> FrameBody {
-    FrameBody::Elect(proto::Elect {
-        vote: Some(format::vote_record(vote)),
-        last: position(last),
-    })
+    FrameBody::Elect(proto::Elect { vote: Some(format::vote_record(vote)), last: position(last) })
 }
 
 /// Decodes the leader's vote and last log position from an election request.
@@ -328,18 +291,12 @@ pub(crate) fn presence(presence: Option<Presence>) -> FrameBody {
 
 /// Encodes the answer to a roll call for a replica that this node is about to open.
 pub(crate) fn still_opening() -> FrameBody {
-    FrameBody::Presence(proto::Presence {
-        undecided: true,
-        ..proto::Presence::default()
-    })
+    FrameBody::Presence(proto::Presence { undecided: true, ..proto::Presence::default() })
 }
 
 /// Encodes the answer to a roll call for a group that this node does not store.
 pub(crate) fn no_replica() -> FrameBody {
-    FrameBody::Presence(proto::Presence {
-        no_replica: true,
-        ..proto::Presence::default()
-    })
+    FrameBody::Presence(proto::Presence { no_replica: true, ..proto::Presence::default() })
 }
 
 pub(crate) fn presence_from(frame: &proto::Presence) -> Result<Presence, String> {

@@ -26,11 +26,8 @@ async fn say_some(group: &Group, count: usize) -> usize {
 fn log_growth_triggers_a_checkpoint_and_a_purge() {
     let dir = tempfile::tempdir().expect("a folder");
     killed(async {
-        let (host, group, ledger) = own_shard(HostConfig {
-            checkpoint_log_bytes: 50_000,
-            ..config(dir.path())
-        })
-        .await;
+        let (host, group, ledger) =
+            own_shard(HostConfig { checkpoint_log_bytes: 50_000, ..config(dir.path()) }).await;
         say_many(&group, 0, 80).await;
         assert_eq!(group.figures().checkpoints, 0);
         say_many(&group, 80, 40).await;
@@ -58,11 +55,8 @@ fn log_growth_triggers_a_checkpoint_and_a_purge() {
 fn buffered_history_triggers_a_checkpoint() {
     let dir = tempfile::tempdir().expect("a folder");
     killed(async {
-        let (_host, group, _) = own_shard(HostConfig {
-            checkpoint_waiting_bytes: 10_000,
-            ..config(dir.path())
-        })
-        .await;
+        let (_host, group, _) =
+            own_shard(HostConfig { checkpoint_waiting_bytes: 10_000, ..config(dir.path()) }).await;
         say_many(&group, 0, 30).await;
         until("a checkpoint", || group.figures().checkpoints >= 1).await;
         until("less waiting", || group.figures().waiting_bytes < 10_000).await;
@@ -73,27 +67,17 @@ fn buffered_history_triggers_a_checkpoint() {
 fn a_timed_checkpoint_needs_new_entries() {
     let dir = tempfile::tempdir().expect("a folder");
     killed(async {
-        let cfg = HostConfig {
-            checkpoint_every: Duration::from_millis(300),
-            ..config(dir.path())
-        };
+        let cfg = HostConfig { checkpoint_every: Duration::from_millis(300), ..config(dir.path()) };
         let (host, busy, _) = own_shard(cfg).await;
         let idle = own(&host, GroupId(2)).await;
         let mut n = 0;
         let deadline = soon();
         while busy.figures().checkpoints < 3 {
-            assert!(
-                tokio::time::Instant::now() < deadline,
-                "checkpoints come by time"
-            );
+            assert!(tokio::time::Instant::now() < deadline, "checkpoints come by time");
             n += 1;
             say(&busy, &format!("line {n}")).await;
         }
-        assert_eq!(
-            idle.figures().checkpoints,
-            1,
-            "the barrier was news, and then nothing was"
-        );
+        assert_eq!(idle.figures().checkpoints, 1, "the barrier was news, and then nothing was");
     });
 }
 
@@ -101,11 +85,8 @@ fn a_timed_checkpoint_needs_new_entries() {
 fn the_hard_limit_blocks_applying_until_a_checkpoint_completes() {
     let dir = tempfile::tempdir().expect("a folder");
     killed(async {
-        let (host, group, ledger) = own_shard(HostConfig {
-            checkpoint_log_bytes: 20_000,
-            ..config(dir.path())
-        })
-        .await;
+        let (host, group, ledger) =
+            own_shard(HostConfig { checkpoint_log_bytes: 20_000, ..config(dir.path()) }).await;
         let other = own(&host, GroupId(2)).await;
         // Block checkpoints after they start.
         *ledger.gate.0.lock() = true;
@@ -118,10 +99,7 @@ fn the_hard_limit_blocks_applying_until_a_checkpoint_completes() {
         assert!(applied < 400, "all {applied} lines were applied");
         // The checkpoint started at about 20,000 bytes, and applying stops 40,000 bytes later. Each entry is about 540
         // bytes.
-        assert!(
-            applied * 540 < 100_000,
-            "{applied} lines were applied beyond the bound"
-        );
+        assert!(applied * 540 < 100_000, "{applied} lines were applied beyond the bound");
         assert_eq!(say(&other, "the others go on").await, 1);
         *ledger.gate.0.lock() = false;
         ledger.gate.1.notify_all();
@@ -135,11 +113,8 @@ fn the_hard_limit_blocks_applying_until_a_checkpoint_completes() {
 fn a_group_can_be_forgotten_while_applying_waits_for_its_checkpoint() {
     let dir = tempfile::tempdir().expect("a folder");
     killed(async {
-        let (host, slow, ledger) = own_shard(HostConfig {
-            checkpoint_log_bytes: 20_000,
-            ..config(dir.path())
-        })
-        .await;
+        let (host, slow, ledger) =
+            own_shard(HostConfig { checkpoint_log_bytes: 20_000, ..config(dir.path()) }).await;
         let id = GroupId(2);
         let leaving = own(&host, id).await;
         // The host writes one checkpoint at a time, so that of `leaving` is still queued when the group closes.
@@ -219,10 +194,7 @@ fn old_log_files_are_freed() {
     let dir = tempfile::tempdir().expect("a folder");
     killed(async {
         let cfg = HostConfig {
-            log_files: LogFiles {
-                file_bytes: 64 << 10,
-                purge_bytes: 256 << 10,
-            },
+            log_files: LogFiles { file_bytes: 64 << 10, purge_bytes: 256 << 10 },
             purge_every: Duration::from_millis(50),
             ..config(dir.path())
         };

@@ -11,13 +11,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 fn small_files(dir: &Path) -> HostConfig {
-    HostConfig {
-        log_files: LogFiles {
-            file_bytes: 64 << 10,
-            purge_bytes: 1 << 30,
-        },
-        ..config(dir)
-    }
+    HostConfig { log_files: LogFiles { file_bytes: 64 << 10, purge_bytes: 1 << 30 }, ..config(dir) }
 }
 
 /// Writes `lines` entries of about 1 KiB and closes, so that the files end with their last record.
@@ -80,10 +74,7 @@ fn a_torn_record_at_the_end_is_cut_and_reported() {
     let (count, report) = reopen(dir.path()).expect("opens");
     assert_eq!(count, 10);
     assert_eq!(report.torn.len(), 1, "{report:?}");
-    assert_eq!(
-        (&report.torn[0].file, report.torn[0].offset),
-        (&last, bytes)
-    );
+    assert_eq!((&report.torn[0].file, report.torn[0].offset), (&last, bytes));
     // The torn write is reported only once.
     let (count, report) = reopen(dir.path()).expect("opens");
     assert_eq!((count, report.torn.len()), (11, 0));
@@ -95,18 +86,12 @@ fn a_log_cut_short_anywhere_in_its_last_record_opens_without_it() {
         let dir = tempfile::tempdir().expect("a folder");
         fill(dir.path(), 10);
         let (last, bytes) = files(dir.path()).pop().expect("a file");
-        let file = std::fs::OpenOptions::new()
-            .write(true)
-            .open(&last)
-            .expect("opens");
+        let file = std::fs::OpenOptions::new().write(true).open(&last).expect("opens");
         file.set_len(bytes - cut).expect("cuts");
         drop(file);
         let (count, report) = reopen(dir.path()).expect("opens");
         // The last record may hold only a commit position, in which case no entry is lost.
-        assert!(
-            (9..=10).contains(&count),
-            "{count} lines after cutting {cut} bytes"
-        );
+        assert!((9..=10).contains(&count), "{count} lines after cutting {cut} bytes");
         assert_eq!(report.torn.len(), 1, "cutting {cut}: {report:?}");
     }
 }
@@ -119,12 +104,7 @@ fn a_flipped_bit_within_the_last_file_is_damage_and_can_be_cut() {
     flip(&last, bytes / 2);
     let before = std::fs::read(&last).expect("reads");
     let error = reopen(dir.path()).expect_err("damaged");
-    let OpenError::Damaged {
-        what, where_, todo, ..
-    } = &error
-    else {
-        panic!("{error}")
-    };
+    let OpenError::Damaged { what, where_, todo, .. } = &error else { panic!("{error}") };
     assert!(
         what.contains("damaged record")
             && where_.contains(".raftlog, offset")
@@ -132,35 +112,21 @@ fn a_flipped_bit_within_the_last_file_is_damage_and_can_be_cut() {
             && todo.contains("in a cluster, run `sojourn repair --apply`"),
         "{error}"
     );
-    assert_eq!(
-        std::fs::read(&last).expect("reads"),
-        before,
-        "nothing was changed"
-    );
+    assert_eq!(std::fs::read(&last).expect("reads"), before, "nothing was changed");
 
     let report = repair::inspect(dir.path()).expect("inspects");
     let damage = report.damage.clone().expect("found");
     assert!(damage.can_be_cut && damage.offset < bytes / 2, "{report}");
-    let loss = report
-        .losses
-        .iter()
-        .find(|l| l.group == SHARD)
-        .expect("the shard loses");
+    let loss = report.losses.iter().find(|l| l.group == SHARD).expect("the shard loses");
     let kept = loss.kept_to.expect("some are kept");
     assert!(kept < loss.lost_to, "{report}");
     let repaired = repair::apply(dir.path()).expect("repairs");
     assert_eq!(repaired.set_aside.len(), 1);
-    assert_eq!(
-        std::fs::read(&repaired.set_aside[0]).expect("a copy"),
-        before
-    );
+    assert_eq!(std::fs::read(&repaired.set_aside[0]).expect("a copy"), before);
     let (count, _) = reopen(dir.path()).expect("opens");
     assert!((5..20).contains(&count), "{count} lines are left");
     assert!(
-        repair::apply(dir.path())
-            .expect_err("is intact")
-            .to_string()
-            .contains("nothing to repair")
+        repair::apply(dir.path()).expect_err("is intact").to_string().contains("nothing to repair")
     );
 }
 
@@ -176,11 +142,7 @@ fn damage_in_an_older_file_is_found_and_named() {
         let error = reopen(dir.path()).expect_err("damaged").to_string();
         assert!(error.contains("repair"), "{error}");
         let report = repair::inspect(dir.path()).expect("inspects");
-        assert_eq!(
-            report.damage.as_ref().map(|d| &d.file),
-            Some(second),
-            "{report}"
-        );
+        assert_eq!(report.damage.as_ref().map(|d| &d.file), Some(second), "{report}");
         flip(second, offset);
     }
     // The log is intact again.
@@ -196,10 +158,7 @@ fn a_missing_file_is_damage_too() {
     let error = reopen(dir.path()).expect_err("damaged").to_string();
     assert!(error.contains("log file 2 is missing"), "{error}");
     let report = repair::inspect(dir.path()).expect("inspects");
-    assert!(
-        report.to_string().contains("file 2 is missing before it"),
-        "{report}"
-    );
+    assert!(report.to_string().contains("file 2 is missing before it"), "{report}");
     repair::apply(dir.path()).expect("repairs");
     let (count, _) = reopen(dir.path()).expect("opens");
     assert!(count > 20 && count < 200, "{count} lines are left");
@@ -210,10 +169,8 @@ fn fill_and_lose_checkpoint(dir: &Path, purge: bool) -> Arc<Mutex<History>> {
     let history = Arc::default();
     let ledger = Ledger::with_history(Arc::clone(&history));
     killed(async {
-        let cfg = HostConfig {
-            keep_log_bytes_alone: if purge { 0 } else { u64::MAX },
-            ..config(dir)
-        };
+        let cfg =
+            HostConfig { keep_log_bytes_alone: if purge { 0 } else { u64::MAX }, ..config(dir) };
         let host = Host::open(cfg).await.expect("opens");
         let group = join(&host, SHARD, &ledger).await;
         owned(&group).await;
@@ -269,11 +226,7 @@ fn corrupt_checkpoints_are_rebuilt_from_history() {
     });
     killed(async {
         let (_host, group, ledger) = open_shard(config(dir.path())).await;
-        assert!(
-            matches!(group.opened().source, Source::Checkpoint { .. }),
-            "{:?}",
-            group.opened()
-        );
+        assert!(matches!(group.opened().source, Source::Checkpoint { .. }), "{:?}", group.opened());
         assert_eq!(ledger.len(), 305);
     });
 }
@@ -300,13 +253,8 @@ fn without_checkpoint_history_or_whole_log_the_group_stays_closed() {
             .open_group(SHARD, machine(&Ledger::new()), vec![1])
             .await
             .expect_err("nothing is left");
-        let OpenError::Damaged { what, todo, .. } = &error else {
-            panic!("{error}")
-        };
-        assert!(
-            what.contains("no history") && todo.contains("copy"),
-            "{error}"
-        );
+        let OpenError::Damaged { what, todo, .. } = &error else { panic!("{error}") };
+        assert!(what.contains("no history") && todo.contains("copy"), "{error}");
         // Other groups are unaffected.
         let other = own(&host, GroupId(2)).await;
         say(&other, "fine").await;
@@ -317,30 +265,20 @@ fn without_checkpoint_history_or_whole_log_the_group_stays_closed() {
 fn a_damaged_checkpoint_is_kept_while_nothing_can_take_its_place() {
     let log = Arc::new(SimLog::new());
     let checkpoints = Arc::new(SimCheckpoints::new());
-    let env = || Env {
-        log: log.clone(),
-        checkpoints: checkpoints.clone(),
-        executor: Executor::Threads,
-    };
+    let env =
+        || Env { log: log.clone(), checkpoints: checkpoints.clone(), executor: Executor::Threads };
     killed(async {
-        let host = Host::open_with(HostConfig::default(), env())
-            .await
-            .expect("opens");
+        let host = Host::open_with(HostConfig::default(), env()).await.expect("opens");
         let group = own(&host, SHARD).await;
         say(&group, "once").await;
         checkpoint(&group).await;
-        until("the log is purged", || {
-            log.bounds(SHARD).is_none_or(|(first, _)| first > 0)
-        })
-        .await;
+        until("the log is purged", || log.bounds(SHARD).is_none_or(|(first, _)| first > 0)).await;
         host.close().await;
     });
     assert!(checkpoints.flip_bit(SHARD, &mut Dice::new(1)));
     for round in 0..2 {
         killed(async {
-            let host = Host::open_with(HostConfig::default(), env())
-                .await
-                .expect("opens");
+            let host = Host::open_with(HostConfig::default(), env()).await.expect("opens");
             let error = host
                 .open_group(SHARD, machine(&Ledger::new()), vec![1])
                 .await

@@ -14,16 +14,9 @@ async fn on_disk(dir: &Path, disk: &FaultyDisk) -> Host {
     let cfg = config(dir);
     let (log, _) = open_log(&cfg, Arc::new(disk.clone())).expect("a log");
     let (checkpoints, _) = open_checkpoints(&cfg).expect("checkpoints");
-    Host::open_with(
-        cfg,
-        Env {
-            log,
-            checkpoints,
-            executor: Executor::Threads,
-        },
-    )
-    .await
-    .expect("opens")
+    Host::open_with(cfg, Env { log, checkpoints, executor: Executor::Threads })
+        .await
+        .expect("opens")
 }
 
 async fn propose_many(group: Group, name: &'static str) -> Vec<String> {
@@ -31,9 +24,7 @@ async fn propose_many(group: Group, name: &'static str) -> Vec<String> {
         let group = group.clone();
         async move {
             let text = format!("{name} {n}");
-            let done = group
-                .propose(EntryKind::Decisions, Bytes::from(text.clone()), soon())
-                .await;
+            let done = group.propose(EntryKind::Decisions, Bytes::from(text.clone()), soon()).await;
             done.map(|_| text)
         }
     });
@@ -42,10 +33,7 @@ async fn propose_many(group: Group, name: &'static str) -> Vec<String> {
         match result {
             Ok(text) => acknowledged.push(text),
             Err(error) => assert!(
-                matches!(
-                    error,
-                    ProposeError::Unknown { .. } | ProposeError::Closed { .. }
-                ),
+                matches!(error, ProposeError::Unknown { .. } | ProposeError::Closed { .. }),
                 "{error}"
             ),
         }
@@ -70,11 +58,7 @@ fn a_failing_disk(fault: Fault, word: &str) {
         disk.set(fault);
         for group in &groups {
             let none = propose_many(group.clone(), "during").await;
-            assert_eq!(
-                none,
-                Vec::<String>::new(),
-                "nothing is acknowledged that is not on disk"
-            );
+            assert_eq!(none, Vec::<String>::new(), "nothing is acknowledged that is not on disk");
         }
         let failure = failure(&host).await;
         assert!(failure.what.contains(word), "{failure}");
@@ -84,9 +68,7 @@ fn a_failing_disk(fault: Fault, word: &str) {
         );
         for group in &groups {
             let mut role = group.role();
-            role.wait_for(|r| matches!(r, Role::Closed { .. }))
-                .await
-                .expect("closes");
+            role.wait_for(|r| matches!(r, Role::Closed { .. })).await.expect("closes");
         }
         let late = host
             .open_group(GroupId(9), machine(&Ledger::new()), vec![1])
@@ -95,13 +77,9 @@ fn a_failing_disk(fault: Fault, word: &str) {
         assert!(late.to_string().contains("the node has stopped"), "{late}");
         // The host stays stopped after the disk recovers, because the disk's contents are unknown.
         disk.set(Fault::None);
-        let after = groups[0]
-            .propose(EntryKind::Decisions, Bytes::from_static(b"after"), soon())
-            .await;
-        assert!(
-            matches!(after, Err(ProposeError::Closed { .. })),
-            "{after:?}"
-        );
+        let after =
+            groups[0].propose(EntryKind::Decisions, Bytes::from_static(b"after"), soon()).await;
+        assert!(matches!(after, Err(ProposeError::Closed { .. })), "{after:?}");
         acknowledged
     });
     killed(async {

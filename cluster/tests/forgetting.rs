@@ -86,44 +86,22 @@ fn deleting_a_group_frees_its_log_but_keeps_its_tombstone() {
     let dir = tempfile::tempdir().expect("a folder");
     let cfg = || HostConfig {
         // Small, so that old files are really rewritten and freed.
-        log_files: LogFiles {
-            file_bytes: 64 << 10,
-            purge_bytes: 128 << 10,
-        },
+        log_files: LogFiles { file_bytes: 64 << 10, purge_bytes: 128 << 10 },
         ..config(dir.path())
     };
     let entry = |index: u64, life: u64, size: usize| {
         let body = Bytes::from(vec![b'a' + life as u8; size]);
-        let head = LogEntry {
-            index,
-            term: 1,
-            node: 1,
-            kind: 1,
-            body,
-            membership: None,
-        };
+        let head = LogEntry { index, term: 1, node: 1, kind: 1, body, membership: None };
         Bytes::from([&[1], head.encode_to_vec().as_slice()].concat())
     };
-    let put = |group, key, text: &str| Op::Put {
-        group,
-        key,
-        value: text.as_bytes().to_vec(),
-    };
+    let put = |group, key, text: &str| Op::Put { group, key, value: text.as_bytes().to_vec() };
     for life in 0..4 {
-        let (log, _) = open_log(
-            &cfg(),
-            Arc::new(sojourn_cluster::log_env::DefaultFileSystem),
-        )
-        .expect("a log");
+        let (log, _) =
+            open_log(&cfg(), Arc::new(sojourn_cluster::log_env::DefaultFileSystem)).expect("a log");
         for n in 0..300 {
             let entries = vec![entry(n, life, 2000)];
-            let append = Op::Append {
-                group: SHARD,
-                first: n,
-                entries,
-            };
-            log.write(&[append, put(OTHER, MetaKey::Vote, "of another")])
-                .expect("written");
+            let append = Op::Append { group: SHARD, first: n, entries };
+            log.write(&[append, put(OTHER, MetaKey::Vote, "of another")]).expect("written");
         }
         log.purge_expired().expect("freed");
         let left = format!("life {life}");
@@ -139,26 +117,16 @@ fn deleting_a_group_frees_its_log_but_keeps_its_tombstone() {
         log.write(&[append]).expect("written");
         log.purge_expired().expect("freed");
         drop(log);
-        let (log, _) = open_log(
-            &cfg(),
-            Arc::new(sojourn_cluster::log_env::DefaultFileSystem),
-        )
-        .expect("a log");
+        let (log, _) =
+            open_log(&cfg(), Arc::new(sojourn_cluster::log_env::DefaultFileSystem)).expect("a log");
         assert_eq!(log.bounds(SHARD), Some((7, 26)));
         let read = log.read(SHARD, 7, 27, usize::MAX).expect("read");
-        assert!(
-            read.iter()
-                .zip(7..)
-                .all(|(e, n)| *e == entry(n, life, 20_000))
-        );
+        assert!(read.iter().zip(7..).all(|(e, n)| *e == entry(n, life, 20_000)));
         log.write(&[Op::Clean { group: SHARD }]).expect("written");
         log.purge_expired().expect("freed");
         drop(log);
-        let (log, _) = open_log(
-            &cfg(),
-            Arc::new(sojourn_cluster::log_env::DefaultFileSystem),
-        )
-        .expect("a log");
+        let (log, _) =
+            open_log(&cfg(), Arc::new(sojourn_cluster::log_env::DefaultFileSystem)).expect("a log");
         assert_eq!((log.groups(), log.bounds(SHARD)), (vec![OTHER], None));
         assert_eq!(log.meta(SHARD, MetaKey::Left), Some(left.into_bytes()));
         assert_eq!(log.meta(SHARD, MetaKey::Vote), None);
@@ -169,11 +137,7 @@ async fn on(dir: &Path, checkpoints: &Arc<SimCheckpoints>) -> Host {
     let cfg = config(dir);
     let (log, _) =
         open_log(&cfg, Arc::new(sojourn_cluster::log_env::DefaultFileSystem)).expect("a log");
-    let env = Env {
-        log,
-        checkpoints: checkpoints.clone(),
-        executor: Executor::Threads,
-    };
+    let env = Env { log, checkpoints: checkpoints.clone(), executor: Executor::Threads };
     Host::open_with(cfg, env).await.expect("opens")
 }
 
@@ -191,10 +155,8 @@ fn a_partly_deleted_group_cannot_be_opened() {
                 say(&group, &format!("line {n}")).await;
             }
             checkpoint(&group).await;
-            until("the log begins at the checkpoint", || {
-                group.figures().first_index.is_some()
-            })
-            .await;
+            until("the log begins at the checkpoint", || group.figures().first_index.is_some())
+                .await;
             checkpoints.fail_after(calls);
             let forgotten = host.forget_group(SHARD).await;
             if let Err(error) = &forgotten {

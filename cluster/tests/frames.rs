@@ -9,33 +9,16 @@ fn at(term: u64, node: u64, index: u64) -> Option<proto::LogPosition> {
 }
 
 fn vote(term: u64, node: u64, committed: bool) -> Option<proto::VoteRecord> {
-    Some(proto::VoteRecord {
-        term,
-        node,
-        committed,
-    })
+    Some(proto::VoteRecord { term, node, committed })
 }
 
 fn hello() -> Option<proto::Hello> {
-    Some(proto::Hello {
-        start: 0,
-        protocol: 1,
-        cluster: "abc".to_owned(),
-        from: 2,
-        to: 3,
-    })
+    Some(proto::Hello { start: 0, protocol: 1, cluster: "abc".to_owned(), from: 2, to: 3 })
 }
 
 fn message(body: FrameBody) -> Vec<u8> {
-    let frame = proto::Frame {
-        number: 300,
-        group: 7,
-        body: Some(body),
-    };
-    let message = proto::PeerMessage {
-        hello: None,
-        frames: vec![frame],
-    };
+    let frame = proto::Frame { number: 300, group: 7, body: Some(body) };
+    let message = proto::PeerMessage { hello: None, frames: vec![frame] };
     message.encode_to_vec()
 }
 
@@ -56,19 +39,14 @@ fn answer(answer: SnapshotAnswer) -> Vec<u8> {
 }
 
 fn all() -> Vec<(&'static str, Vec<u8>)> {
-    let greeting = proto::PeerMessage {
-        hello: hello(),
-        frames: Vec::new(),
-    };
+    let greeting = proto::PeerMessage { hello: hello(), frames: Vec::new() };
     let taken =
         |outcome, at, vote| FrameBody::AppendAnswer(proto::AppendAnswer { outcome, at, vote });
     let cover = proto::Cover {
         group: 7,
         at: at(5, 2, 40),
         membership: Some(proto::MembershipRecord {
-            voters: vec![proto::VoterSet {
-                nodes: vec![1, 2, 3],
-            }],
+            voters: vec![proto::VoterSet { nodes: vec![1, 2, 3] }],
             members: vec![1, 2, 3, 4],
         }),
         membership_at: at(4, 1, 9),
@@ -87,16 +65,10 @@ fn all() -> Vec<(&'static str, Vec<u8>)> {
         ("append-taken", message(taken(1, None, None))),
         ("append-taken-up-to", message(taken(2, at(5, 2, 10), None))),
         ("append-conflict", message(taken(3, None, None))),
-        (
-            "append-higher-vote",
-            message(taken(4, None, vote(6, 3, false))),
-        ),
+        ("append-higher-vote", message(taken(4, None, vote(6, 3, false)))),
         (
             "vote",
-            message(FrameBody::Vote(proto::Vote {
-                vote: vote(6, 3, false),
-                last: at(5, 2, 10),
-            })),
+            message(FrameBody::Vote(proto::Vote { vote: vote(6, 3, false), last: at(5, 2, 10) })),
         ),
         (
             "vote-answer",
@@ -108,21 +80,12 @@ fn all() -> Vec<(&'static str, Vec<u8>)> {
         ),
         (
             "elect",
-            message(FrameBody::Elect(proto::Elect {
-                vote: vote(5, 2, true),
-                last: at(5, 2, 10),
-            })),
+            message(FrameBody::Elect(proto::Elect { vote: vote(5, 2, true), last: at(5, 2, 10) })),
         ),
-        (
-            "elect-answer",
-            message(FrameBody::ElectAnswer(proto::ElectAnswer {})),
-        ),
+        ("elect-answer", message(FrameBody::ElectAnswer(proto::ElectAnswer {}))),
         (
             "refused",
-            message(FrameBody::Refused(proto::Refused {
-                why: "no".to_owned(),
-                behind: false,
-            })),
+            message(FrameBody::Refused(proto::Refused { why: "no".to_owned(), behind: false })),
         ),
         (
             "snapshot-begin",
@@ -132,15 +95,10 @@ fn all() -> Vec<(&'static str, Vec<u8>)> {
                 id: "7-5.2.40-1".to_owned(),
             })),
         ),
-        (
-            "snapshot-history",
-            part(SnapshotPart::History(b"abc".as_slice().into())),
-        ),
+        ("snapshot-history", part(SnapshotPart::History(b"abc".as_slice().into()))),
         (
             "snapshot-history-end",
-            part(SnapshotPart::HistoryEnd(proto::SnapshotHistoryEnd {
-                kept: true,
-            })),
+            part(SnapshotPart::HistoryEnd(proto::SnapshotHistoryEnd { kept: true })),
         ),
         (
             "snapshot-chunks",
@@ -151,30 +109,20 @@ fn all() -> Vec<(&'static str, Vec<u8>)> {
         ),
         (
             "snapshot-end",
-            part(SnapshotPart::End(proto::SnapshotEnd {
-                chunks: 18,
-                crc: 0x0403_0201,
-            })),
+            part(SnapshotPart::End(proto::SnapshotEnd { chunks: 18, crc: 0x0403_0201 })),
         ),
         (
             "snapshot-wanted",
-            answer(SnapshotAnswer::Wanted(proto::SnapshotWanted {
-                history_upto: at(4, 1, 9),
-            })),
+            answer(SnapshotAnswer::Wanted(proto::SnapshotWanted { history_upto: at(4, 1, 9) })),
         ),
         ("snapshot-taken", answer(SnapshotAnswer::TakenBytes(300))),
         (
             "snapshot-installed",
-            answer(SnapshotAnswer::Installed(proto::SnapshotInstalled {
-                vote: vote(5, 2, true),
-            })),
+            answer(SnapshotAnswer::Installed(proto::SnapshotInstalled { vote: vote(5, 2, true) })),
         ),
         (
             "snapshot-refused",
-            answer(SnapshotAnswer::Refused(proto::Refused {
-                why: "no".to_owned(),
-                behind: false,
-            })),
+            answer(SnapshotAnswer::Refused(proto::Refused { why: "no".to_owned(), behind: false })),
         ),
     ]
 }
@@ -186,10 +134,8 @@ fn hex(bytes: &[u8]) -> String {
 #[test]
 fn the_wire_format_is_stable() {
     let kept = include_str!("fixtures/frames.txt");
-    let now: String = all()
-        .iter()
-        .map(|(name, bytes)| format!("{name} {}\n", hex(bytes)))
-        .collect();
+    let now: String =
+        all().iter().map(|(name, bytes)| format!("{name} {}\n", hex(bytes))).collect();
     assert_eq!(now, kept, "formats are added to, never edited");
 }
 

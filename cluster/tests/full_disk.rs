@@ -22,19 +22,11 @@ impl SmallDisk {
         let parent = tempfile::tempdir().expect("a folder");
         let dir = parent.path().join("disk");
         std::fs::create_dir(&dir).expect("a folder to mount on");
-        if let Err(why) = mount(
-            &["-t", "tmpfs", "-o", &format!("size={size}"), "tmpfs"],
-            &dir,
-        ) {
-            skip::skipped(&format!(
-                "cannot mount a tmpfs (needs root or CAP_SYS_ADMIN): {why}"
-            ));
+        if let Err(why) = mount(&["-t", "tmpfs", "-o", &format!("size={size}"), "tmpfs"], &dir) {
+            skip::skipped(&format!("cannot mount a tmpfs (needs root or CAP_SYS_ADMIN): {why}"));
             return None;
         }
-        Some(SmallDisk {
-            dir,
-            _parent: parent,
-        })
+        Some(SmallDisk { dir, _parent: parent })
     }
 
     fn grow(&self, size: &str) {
@@ -81,10 +73,7 @@ fn a_full_log_disk_stops_the_host_and_loses_nothing() {
         assert!(failure.todo.contains("the disk is full"), "{failure}");
         acknowledged
     });
-    assert!(
-        (50..2000).contains(&acknowledged),
-        "{acknowledged} lines fit"
-    );
+    assert!((50..2000).contains(&acknowledged), "{acknowledged} lines fit");
     disk.grow("64m");
     killed(async {
         let (_host, group, ledger) = own_shard(config(&disk.dir)).await;
@@ -107,11 +96,8 @@ fn a_full_checkpoint_disk_keeps_the_log_and_heals() {
     let dir = tempfile::tempdir().expect("a folder");
     std::os::unix::fs::symlink(&disk.dir, dir.path().join("checkpoints")).expect("a link");
     let count = killed(async {
-        let (host, group, ledger) = own_shard(HostConfig {
-            checkpoint_log_bytes: 1 << 30,
-            ..config(dir.path())
-        })
-        .await;
+        let (host, group, ledger) =
+            own_shard(HostConfig { checkpoint_log_bytes: 1 << 30, ..config(dir.path()) }).await;
         let mut dice = sojourn_cluster::sim::Dice::new(1);
         for n in 0..900 {
             // Random text compresses poorly.
@@ -142,10 +128,7 @@ fn a_full_checkpoint_disk_keeps_the_log_and_heals() {
     killed(async {
         let (_host, group, ledger) = open_shard(config(dir.path())).await;
         assert!(
-            matches!(
-                group.opened().source,
-                sojourn_cluster::Source::Checkpoint { .. }
-            ),
+            matches!(group.opened().source, sojourn_cluster::Source::Checkpoint { .. }),
             "{:?}",
             group.opened()
         );

@@ -33,18 +33,12 @@ fn many_groups_share_the_connections_between_their_nodes() {
                 let host = world.node(node).host.as_ref().expect("open");
                 let opened = host.open_group(id, machine(&ledger), voters.clone());
                 let group = opened.await.expect("the group opens");
-                let replica = Replica {
-                    node,
-                    group,
-                    ledger,
-                };
+                let replica = Replica { node, group, ledger };
                 groups.entry(number).or_default().push(replica);
             }
         }
-        until("every group is owned", || {
-            groups.values().all(|replicas| replicas.iter().any(owns))
-        })
-        .await;
+        until("every group is owned", || groups.values().all(|replicas| replicas.iter().any(owns)))
+            .await;
         let mut owners: BTreeMap<NodeId, usize> = BTreeMap::new();
         for replicas in groups.values() {
             let owner = replicas.iter().find(|r| owns(r)).expect("owned");
@@ -56,25 +50,17 @@ fn many_groups_share_the_connections_between_their_nodes() {
             let owner = replicas.iter().find(|r| owns(r)).expect("owned");
             (0..20).map(move |n| {
                 let text = format!("group {number}, line {n}");
-                owner
-                    .group
-                    .propose(EntryKind::Decisions, text.into(), soon())
+                owner.group.propose(EntryKind::Decisions, text.into(), soon())
             })
         });
         for done in futures::future::join_all(proposals).await {
             done.expect("applied");
         }
-        until("all have everything", || {
-            groups.values().flatten().all(|r| r.ledger.len() == 20)
-        })
-        .await;
+        until("all have everything", || groups.values().flatten().all(|r| r.ledger.len() == 20))
+            .await;
         for (number, replicas) in &groups {
             let lines = replicas[0].ledger.lines();
-            assert!(
-                lines
-                    .keys()
-                    .all(|line| line.starts_with(&format!("group {number},")))
-            );
+            assert!(lines.keys().all(|line| line.starts_with(&format!("group {number},"))));
             assert!(replicas.iter().all(|r| r.ledger.lines() == lines));
         }
         let figures = world.nodes.values().map(|n| n.transport.figures().peers);

@@ -26,49 +26,27 @@ struct Alone {
 
 async fn alone(cfg: PeerConfig) -> Alone {
     let dir = tempfile::tempdir().expect("a folder");
-    let host_config = HostConfig {
-        dir: dir.path().to_owned(),
-        ..HostConfig::default()
-    };
+    let host_config = HostConfig { dir: dir.path().to_owned(), ..HostConfig::default() };
     let transport = PeerTransport::bind(cfg).await.expect("it listens");
-    let host = Host::open_among(host_config, transport.clone())
-        .await
-        .expect("it opens");
+    let host = Host::open_among(host_config, transport.clone()).await.expect("it opens");
     let ledger = machine(&Ledger::new());
     let group = host.open_group(crate::common::SHARD, ledger, vec![1]).await;
     let group = group.expect("it opens");
     owned(&group).await;
-    Alone {
-        transport,
-        group,
-        host,
-        _dir: dir,
-    }
+    Alone { transport, group, host, _dir: dir }
 }
 
 fn hello() -> proto::Hello {
-    proto::Hello {
-        start: 0,
-        protocol: 1,
-        cluster: peer_config(1).cluster,
-        from: 2,
-        to: 1,
-    }
+    proto::Hello { start: 0, protocol: 1, cluster: peer_config(1).cluster, from: 2, to: 1 }
 }
 
-type Opened = (
-    mpsc::Sender<proto::PeerMessage>,
-    Streaming<proto::PeerMessage>,
-);
+type Opened = (mpsc::Sender<proto::PeerMessage>, Streaming<proto::PeerMessage>);
 
 async fn open(node: &Alone, hello: Option<proto::Hello>) -> Result<Opened, Status> {
     let address = format!("http://{}", node.transport.local_addr());
     let client = PeersClient::connect(address).await.expect("it connects");
     let (tx, rx) = mpsc::channel(4);
-    let first = proto::PeerMessage {
-        hello,
-        frames: Vec::new(),
-    };
+    let first = proto::PeerMessage { hello, frames: Vec::new() };
     tx.send(first).await.expect("room");
     let mut client = client.max_encoding_message_size(usize::MAX);
     let stream = client.carry(ReceiverStream::new(rx)).await?;
@@ -81,27 +59,15 @@ async fn strangers_are_refused_with_the_reason() {
     let cases = [
         (None, "does not identify its sender"),
         (
-            Some(proto::Hello {
-                protocol: 7,
-                ..hello()
-            }),
+            Some(proto::Hello { protocol: 7, ..hello() }),
             "it uses protocol 7, but this version supports only 1",
         ),
         (
-            Some(proto::Hello {
-                cluster: "another".to_owned(),
-                ..hello()
-            }),
+            Some(proto::Hello { cluster: "another".to_owned(), ..hello() }),
             "found cluster \"another\", expected \"a cluster of the tests\"",
         ),
-        (
-            Some(proto::Hello { to: 5, ..hello() }),
-            "meant for node 5, but this is node 1",
-        ),
-        (
-            Some(proto::Hello { from: 1, ..hello() }),
-            "node 1 is this node itself",
-        ),
+        (Some(proto::Hello { to: 5, ..hello() }), "meant for node 5, but this is node 1"),
+        (Some(proto::Hello { from: 1, ..hello() }), "node 1 is this node itself"),
     ];
     let count = cases.len() as u64;
     for (first, expected) in cases {
@@ -119,11 +85,7 @@ async fn strangers_are_refused_with_the_reason() {
 
 fn append(from: u64, entries: Vec<bytes::Bytes>) -> FrameBody {
     FrameBody::Append(proto::Append {
-        vote: Some(proto::VoteRecord {
-            term: 90,
-            node: from,
-            committed: true,
-        }),
+        vote: Some(proto::VoteRecord { term: 90, node: from, committed: true }),
         entries,
         ..proto::Append::default()
     })
@@ -135,10 +97,7 @@ fn entry(index: u64, term: u64, voters: Option<Vec<proto::VoterSet>>) -> bytes::
         index,
         term,
         node: 2,
-        membership: voters.map(|voters| proto::MembershipRecord {
-            voters,
-            members: vec![1, 2],
-        }),
+        membership: voters.map(|voters| proto::MembershipRecord { voters, members: vec![1, 2] }),
         ..proto::LogEntry::default()
     };
     let mut bytes = vec![1];
@@ -153,11 +112,7 @@ async fn invalid_requests_are_rejected_without_stopping_the_group() {
     answers.message().await.expect("open").expect("a greeting");
     let candidate = |term, node, committed| {
         FrameBody::Vote(proto::Vote {
-            vote: Some(proto::VoteRecord {
-                term,
-                node,
-                committed,
-            }),
+            vote: Some(proto::VoteRecord { term, node, committed }),
             last: None,
         })
     };
@@ -165,81 +120,40 @@ async fn invalid_requests_are_rejected_without_stopping_the_group() {
     let mut elsewhere = entry(0, 1, None).to_vec();
     elsewhere[0] = 9;
     let cases = [
-        (
-            77,
-            Some(append(2, vec![])),
-            "shard 76 is not open on node 1",
-        ),
+        (77, Some(append(2, vec![])), "shard 76 is not open on node 1"),
         (one, None, "body is missing"),
         (one, Some(append(3, vec![])), "sent the vote of node 3"),
-        (
-            one,
-            Some(append(2, vec![entry(5, 1, None)])),
-            "found entry 5, expected entry 0",
-        ),
-        (
-            one,
-            Some(append(2, vec![entry(0, 91, None)])),
-            "has term 91",
-        ),
+        (one, Some(append(2, vec![entry(5, 1, None)])), "found entry 5, expected entry 0"),
+        (one, Some(append(2, vec![entry(0, 91, None)])), "has term 91"),
         (
             one,
             Some(append(2, vec![entry(0, 2, None), entry(1, 1, None)])),
             "between the previous entry's",
         ),
+        (one, Some(append(2, vec![entry(0, 1, Some(vec![]))])), "0 sets of voters"),
         (
             one,
-            Some(append(2, vec![entry(0, 1, Some(vec![]))])),
-            "0 sets of voters",
-        ),
-        (
-            one,
-            Some(append(
-                2,
-                vec![entry(0, 1, Some(vec![proto::VoterSet::default()]))],
-            )),
+            Some(append(2, vec![entry(0, 1, Some(vec![proto::VoterSet::default()]))])),
             "none empty",
         ),
         (one, Some(append(2, vec![elsewhere.into()])), "format 9"),
-        (
-            one,
-            Some(append(2, vec!["\u{1}garbage".into()])),
-            "cannot be decoded",
-        ),
-        (
-            one,
-            Some(FrameBody::Append(proto::Append::default())),
-            "the vote is missing",
-        ),
-        (
-            one,
-            Some(candidate(u64::MAX, 2, false)),
-            "which is impossible",
-        ),
+        (one, Some(append(2, vec!["\u{1}garbage".into()])), "cannot be decoded"),
+        (one, Some(FrameBody::Append(proto::Append::default())), "the vote is missing"),
+        (one, Some(candidate(u64::MAX, 2, false)), "which is impossible"),
         (one, Some(candidate(9, 2, true)), "expected a candidate"),
-        (
-            one,
-            Some(FrameBody::Elect(proto::Elect::default())),
-            "the vote is missing",
-        ),
+        (one, Some(FrameBody::Elect(proto::Elect::default())), "the vote is missing"),
         (
             one,
             Some(FrameBody::VoteAnswer(proto::VoteAnswer::default())),
             "received a response instead of a request",
         ),
     ];
-    let frames = cases
-        .iter()
-        .zip(1..)
-        .map(|((group, body, _), number)| proto::Frame {
-            number,
-            group: *group,
-            body: body.clone(),
-        });
-    let message = proto::PeerMessage {
-        hello: None,
-        frames: frames.collect(),
-    };
+    let frames = cases.iter().zip(1..).map(|((group, body, _), number)| proto::Frame {
+        number,
+        group: *group,
+        body: body.clone(),
+    });
+    let message = proto::PeerMessage { hello: None, frames: frames.collect() };
     tx.send(message).await.expect("open");
     let mut found = std::collections::BTreeMap::new();
     while found.len() < cases.len() {
@@ -251,11 +165,7 @@ async fn invalid_requests_are_rejected_without_stopping_the_group() {
     for ((_, _, expected), number) in cases.iter().zip(1..) {
         match &found[&number] {
             FrameBody::Refused(refused) => {
-                assert!(
-                    refused.why.contains(expected),
-                    "{}: {expected}",
-                    refused.why
-                );
+                assert!(refused.why.contains(expected), "{}: {expected}", refused.why);
             }
             other => panic!("{expected}: {other:?}"),
         }
@@ -276,9 +186,7 @@ async fn garbage_huge_messages_and_too_many_connections_do_not_stop_the_node() {
     let address = node.transport.local_addr();
     for seed in 0..5_u8 {
         let mut socket = TcpStream::connect(address).await.expect("it connects");
-        let garbage: Vec<u8> = (0..10_000_u32)
-            .map(|n| (n as u8).wrapping_mul(seed))
-            .collect();
+        let garbage: Vec<u8> = (0..10_000_u32).map(|n| (n as u8).wrapping_mul(seed)).collect();
         // The node may close before it has read everything.
         drop(socket.write_all(&garbage).await);
         let mut rest = Vec::new();
@@ -296,35 +204,19 @@ async fn garbage_huge_messages_and_too_many_connections_do_not_stop_the_node() {
         }],
     };
     tx.send(huge).await.expect("open");
-    let ended = answers
-        .next()
-        .await
-        .expect("an end")
-        .expect_err("too large");
+    let ended = answers.next().await.expect("an end").expect_err("too large");
     assert!(ended.message().contains("cannot be read"), "{ended}");
     drop((tx, answers));
-    until("the connections are gone", || {
-        node.transport.figures().incoming == 0
-    })
-    .await;
+    until("the connections are gone", || node.transport.figures().incoming == 0).await;
     // Silent clients hold connections, but only up to the limit.
     let mut silent = Vec::new();
     for _ in 0..20 {
         silent.push(TcpStream::connect(address).await.expect("it connects"));
     }
-    until("the places are taken", || {
-        node.transport.figures().incoming == 8
-    })
-    .await;
-    until("the others were sent away", || {
-        node.transport.figures().strangers >= 12
-    })
-    .await;
+    until("the places are taken", || node.transport.figures().incoming == 8).await;
+    until("the others were sent away", || node.transport.figures().strangers >= 12).await;
     drop(silent);
-    until("the places are free", || {
-        node.transport.figures().incoming == 0
-    })
-    .await;
+    until("the places are free", || node.transport.figures().incoming == 0).await;
     let (_tx, mut welcome) = open(&node, Some(hello())).await.expect("welcome");
     assert!(welcome.message().await.expect("open").is_some());
     assert_eq!(say(&node.group, "still here").await, 1);
@@ -350,52 +242,26 @@ async fn the_send_queue_is_bounded_and_reports_failures() {
     let ask = |within| transport.ask(2, GroupId(1), append(1, vec![]), within);
     let waiting: Vec<_> = (0..4).map(|_| ask(Duration::from_secs(60))).collect();
     let full = ask(Duration::from_secs(60)).await;
-    let Err(TransportError::Full {
-        waiting: 4,
-        what: "frames",
-        limit: "queue_frames",
-        ..
-    }) = full
+    let Err(TransportError::Full { waiting: 4, what: "frames", limit: "queue_frames", .. }) = full
     else {
         panic!("{full:?}");
     };
     let large = append(1, vec![vec![0; 2000].into()]);
-    let large = transport
-        .ask(2, GroupId(1), large, Duration::from_secs(60))
-        .await;
-    assert!(
-        matches!(large, Err(TransportError::TooLarge { limit: 1000, .. })),
-        "{large:?}"
-    );
+    let large = transport.ask(2, GroupId(1), large, Duration::from_secs(60)).await;
+    assert!(matches!(large, Err(TransportError::TooLarge { limit: 1000, .. })), "{large:?}");
     for answer in futures::future::join_all(waiting).await {
         let error = answer.expect_err("nothing answers");
-        assert!(
-            error
-                .to_string()
-                .contains("sent no greeting within 2000 ms"),
-            "{error}"
-        );
+        assert!(error.to_string().contains("sent no greeting within 2000 ms"), "{error}");
     }
     // Requests now fail immediately until the link reconnects.
     let down = ask(Duration::from_secs(60)).await.expect_err("down");
-    assert!(
-        matches!(down, TransportError::Unreachable { node: 2, .. }),
-        "{down}"
-    );
-    let nowhere = transport
-        .ask(3, GroupId(1), append(1, vec![]), Duration::from_secs(60))
-        .await;
+    assert!(matches!(down, TransportError::Unreachable { node: 2, .. }), "{down}");
+    let nowhere = transport.ask(3, GroupId(1), append(1, vec![]), Duration::from_secs(60)).await;
     let nowhere = nowhere.expect_err("no address");
-    assert!(
-        nowhere.to_string().contains("its address is unknown"),
-        "{nowhere}"
-    );
+    assert!(nowhere.to_string().contains("its address is unknown"), "{nowhere}");
     let figures = transport.figures();
     assert_eq!(figures.peers.len(), 2);
-    assert_eq!(
-        (figures.peers[0].queue_frames, figures.peers[0].unanswered),
-        (0, 0)
-    );
+    assert_eq!((figures.peers[0].queue_frames, figures.peers[0].unanswered), (0, 0));
     assert_eq!(figures.peers[0].refused_full, 1);
     transport.stop();
     drop(mute);
@@ -404,25 +270,16 @@ async fn the_send_queue_is_bounded_and_reports_failures() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn tunnels_lead_only_from_members_to_members() {
     let node = alone(peer_config(1)).await;
-    let listener = tokio::net::TcpListener::bind("127.0.0.1:0")
-        .await
-        .expect("a port");
+    let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.expect("a port");
     let address = listener.local_addr().expect("bound").to_string();
     let url = format!("http://{}", node.transport.local_addr());
     let mut client = PeersClient::connect(url).await.expect("it connects");
     let mut tunnel = async |hello| {
-        let first = proto::TunnelPart {
-            hello,
-            address: address.clone(),
-            ..Default::default()
-        };
+        let first = proto::TunnelPart { hello, address: address.clone(), ..Default::default() };
         let opened = client.tunnel(tokio_stream::once(first)).await;
         opened.map(drop).map_err(|status| status.code())
     };
-    assert_eq!(
-        tunnel(Some(hello())).await,
-        Err(tonic::Code::PermissionDenied)
-    );
+    assert_eq!(tunnel(Some(hello())).await, Err(tonic::Code::PermissionDenied));
     node.transport.set_address(3, Some(address.clone()));
     assert_eq!(tunnel(None).await, Err(tonic::Code::FailedPrecondition));
     assert_eq!(tunnel(Some(hello())).await, Ok(()));

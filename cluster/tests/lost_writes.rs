@@ -12,13 +12,11 @@ struct LogCopy(Vec<(PathBuf, Vec<u8>)>);
 
 impl LogCopy {
     fn of(folder: &Path) -> LogCopy {
-        let files = fs::read_dir(folder.join("log"))
-            .expect("a log")
-            .map(|file| {
-                let path = file.expect("a file").path();
-                let bytes = fs::read(&path).expect("it can be read");
-                (path, bytes)
-            });
+        let files = fs::read_dir(folder.join("log")).expect("a log").map(|file| {
+            let path = file.expect("a file").path();
+            let bytes = fs::read(&path).expect("it can be read");
+            (path, bytes)
+        });
         LogCopy(files.collect())
     }
 
@@ -49,31 +47,21 @@ async fn lose_entry_on_owner(world: &mut World) -> Roles {
     let earlier = LogCopy::of(world.folder(damaged));
     world.kill(lagging).await;
     world.say("precious").await;
-    until("the holder has applied it", || {
-        world.node(holder).ledger.get("precious").is_some()
-    })
-    .await;
+    until("the holder has applied it", || world.node(holder).ledger.get("precious").is_some())
+        .await;
     // A checkpoint makes the holder remember that it has applied the entry.
     crate::common::checkpoint(&world.node(holder).group).await;
 
     world.kill(damaged).await;
     world.kill(holder).await;
     earlier.put_back();
-    Roles {
-        damaged,
-        holder,
-        lagging,
-    }
+    Roles { damaged, holder, lagging }
 }
 
 #[test]
 fn an_entry_that_the_owner_lost_survives_although_its_last_holder_starts_late() {
     world(async |world| {
-        let Roles {
-            damaged,
-            holder,
-            lagging,
-        } = lose_entry_on_owner(world).await;
+        let Roles { damaged, holder, lagging } = lose_entry_on_owner(world).await;
 
         world.restart(damaged).await;
         world.restart(lagging).await;
@@ -92,11 +80,7 @@ fn an_entry_that_the_owner_lost_survives_although_its_last_holder_starts_late() 
 #[test]
 fn a_replica_whose_applied_entry_was_lost_in_a_double_fault_stops_its_node() {
     world(async |world| {
-        let Roles {
-            damaged,
-            holder,
-            lagging,
-        } = lose_entry_on_owner(world).await;
+        let Roles { damaged, holder, lagging } = lose_entry_on_owner(world).await;
 
         // These two cannot tell this from a restart while one peer is down, and so must continue.
         world.restart(damaged).await;
@@ -105,10 +89,7 @@ fn a_replica_whose_applied_entry_was_lost_in_a_double_fault_stops_its_node() {
         world.restart(holder).await;
 
         let failure = failure(world.node(holder).host.as_ref().expect("it runs")).await;
-        assert!(
-            failure.is_damage && failure.what.contains("diverged"),
-            "{failure}"
-        );
+        assert!(failure.is_damage && failure.what.contains("diverged"), "{failure}");
     });
 }
 
@@ -148,9 +129,6 @@ fn a_restarted_owner_does_not_resume_its_term() {
         world.restart(owner).await;
 
         let after = world.say("after").await.at;
-        assert!(
-            after.term > before.term,
-            "{before} and {after} are of one term"
-        );
+        assert!(after.term > before.term, "{before} and {after} are of one term");
     });
 }

@@ -22,9 +22,7 @@ async fn say_many(world: &World, what: &str, count: usize) {
     while !open.is_empty() {
         assert!(Instant::now() < deadline, "not applied: {open:?}");
         let owner = world.owner().await;
-        let proposals = open
-            .iter()
-            .map(|line| world.node(owner).try_say(line, deadline));
+        let proposals = open.iter().map(|line| world.node(owner).try_say(line, deadline));
         let proposed = futures::future::join_all(proposals).await;
         if proposed.iter().all(Result::is_ok) {
             return;
@@ -40,23 +38,13 @@ async fn say_many(world: &World, what: &str, count: usize) {
 fn same_history(world: &World, at: sojourn_cluster::Position) {
     let histories = world.nodes.values().map(|node| {
         let chronicle = node.keeper.chronicle.lock();
-        assert!(
-            chronicle.upto >= Some(at),
-            "node {} has {:?}",
-            node.id,
-            chronicle.upto
-        );
+        assert!(chronicle.upto >= Some(at), "node {} has {:?}", node.id, chronicle.upto);
         let lines = chronicle.lines.range(..=at);
-        lines
-            .map(|(at, line)| (*at, line.clone()))
-            .collect::<Vec<_>>()
+        lines.map(|(at, line)| (*at, line.clone())).collect::<Vec<_>>()
     });
     let histories: Vec<_> = histories.collect();
     assert!(!histories[0].is_empty());
-    assert!(
-        histories.windows(2).all(|pair| pair[0] == pair[1]),
-        "the histories differ"
-    );
+    assert!(histories.windows(2).all(|pair| pair[0] == pair[1]), "the histories differ");
 }
 
 #[test]
@@ -118,24 +106,11 @@ fn an_interrupted_snapshot_is_retried_and_its_history_resumes() {
         world.restart(away).await;
         world.agree().await;
         let back = world.node(away);
-        assert_eq!(
-            back.keeper.refuse.load(Ordering::Relaxed),
-            u64::MAX,
-            "it was refused once"
-        );
+        assert_eq!(back.keeper.refuse.load(Ordering::Relaxed), u64::MAX, "it was refused once");
         let pieces = back.keeper.taken.load(Ordering::Relaxed);
-        assert!(
-            (21..=24).contains(&pieces),
-            "{pieces} pieces of history, one of them twice"
-        );
+        assert!((21..=24).contains(&pieces), "{pieces} pieces of history, one of them twice");
         crate::common::checkpoint(&back.group).await;
-        let at = world
-            .node(owner)
-            .keeper
-            .chronicle
-            .lock()
-            .upto
-            .expect("a position");
+        let at = world.node(owner).keeper.chronicle.lock().upto.expect("a position");
         assert!(back.keeper.chronicle.lock().upto >= Some(at));
     });
 }
@@ -181,11 +156,7 @@ fn a_snapshot_survives_broken_connections_and_keeps_its_pace() {
         }
         world.agree().await;
         let least = Duration::from_secs_f64(packed as f64 / f64::from(8 << 20));
-        assert!(
-            begun.elapsed() >= least.mul_f64(0.9),
-            "{:?}",
-            begun.elapsed()
-        );
+        assert!(begun.elapsed() >= least.mul_f64(0.9), "{:?}", begun.elapsed());
     });
 }
 
@@ -204,17 +175,9 @@ fn a_new_node_takes_the_place_of_a_voter() {
             world.start(comes, Part::Joins(rank)).await;
             let owner = world.owner().await;
             let owner = if owner == gone {
-                let other = *world
-                    .nodes
-                    .keys()
-                    .find(|id| **id != gone && **id != comes)
-                    .expect("one");
-                world
-                    .node(gone)
-                    .group
-                    .transfer_to(other, soon())
-                    .await
-                    .expect("transferred");
+                let other =
+                    *world.nodes.keys().find(|id| **id != gone && **id != comes).expect("one");
+                world.node(gone).group.transfer_to(other, soon()).await.expect("transferred");
                 world.owner_among(|id| id == other).await
             } else {
                 owner
@@ -226,16 +189,10 @@ fn a_new_node_takes_the_place_of_a_voter() {
             let mut voters = group.members().voters;
             voters.remove(&gone);
             voters.insert(comes);
-            group
-                .change_voters(voters.clone(), soon())
-                .await
-                .expect("changed");
+            group.change_voters(voters.clone(), soon()).await.expect("changed");
             let members = group.members();
             assert_eq!(members.voters, voters);
-            assert!(
-                members.learners.is_empty() && !members.changing,
-                "{members:?}"
-            );
+            assert!(members.learners.is_empty() && !members.changing, "{members:?}");
             say_many(world, &format!("without {gone}"), 50).await;
             world.kill(gone).await;
             say_many(world, &format!("{gone} is off"), 50).await;
@@ -292,25 +249,13 @@ fn a_new_voter_wins_against_one_that_has_never_heard_of_it() {
         candidate.set_address(4, Some(world.node(4).transport.local_addr().to_string()));
         let (term, deadline) = (world.node(3).group.term() + 3, soon());
         let request = FrameBody::Vote(proto::Vote {
-            vote: Some(proto::VoteRecord {
-                term,
-                node: 2,
-                committed: false,
-            }),
-            last: Some(proto::LogPosition {
-                term: term - 1,
-                node: 2,
-                index: 1_000,
-            }),
+            vote: Some(proto::VoteRecord { term, node: 2, committed: false }),
+            last: Some(proto::LogPosition { term: term - 1, node: 2, index: 1_000 }),
         });
         while world.node(4).group.term() < term {
             assert!(Instant::now() < deadline, "node 4 did not vote");
             tokio::time::sleep(Duration::from_millis(20)).await;
-            drop(
-                candidate
-                    .ask(4, SHARD, request.clone(), Duration::from_secs(1))
-                    .await,
-            );
+            drop(candidate.ask(4, SHARD, request.clone(), Duration::from_secs(1)).await);
         }
         world.wires.part(4, 3, false);
         world.owner_among(|id| id == 3).await;
@@ -400,22 +345,14 @@ fn invalid_membership_changes_are_rejected_with_a_reason() {
         assert!(refused(none.expect_err("no voters")).contains("at least one"));
         let stranger = group.change_voters(BTreeSet::from([1, 2, 9]), soon()).await;
         let why = refused(stranger.expect_err("node 9 is unknown"));
-        assert!(
-            why.contains("[9]") && why.contains("add them as learners"),
-            "{why}"
-        );
+        assert!(why.contains("[9]") && why.contains("add them as learners"), "{why}");
         let votes = group.remove_learner(owner, soon()).await;
         assert!(refused(votes.expect_err("it votes")).contains("is a voter"));
         let unknown = group.remove_learner(9, soon()).await;
         assert!(refused(unknown.expect_err("node 9 is unknown")).contains("node 9"));
         let follower = owner % 3 + 1;
         let elsewhere = world.node(follower).group.add_learner(4, soon()).await;
-        assert_eq!(
-            elsewhere,
-            Err(MemberError::NotOwner {
-                leader: Some(owner)
-            })
-        );
+        assert_eq!(elsewhere, Err(MemberError::NotOwner { leader: Some(owner) }));
         // A learner that does not exist can be added and removed, but does not catch up.
         group.add_learner(9, soon()).await.expect("added");
         let deadline = Instant::now() + Duration::from_millis(500);
@@ -423,10 +360,7 @@ fn invalid_membership_changes_are_rejected_with_a_reason() {
         assert!(matches!(late, Err(MemberError::Unknown { .. })), "{late:?}");
         group.remove_learner(9, soon()).await.expect("removed");
         until("it is gone everywhere", || {
-            world
-                .nodes
-                .values()
-                .all(|n| n.group.members().learners.is_empty())
+            world.nodes.values().all(|n| n.group.members().learners.is_empty())
         })
         .await;
         world.say("still here").await;
@@ -449,17 +383,10 @@ fn a_node_that_moves_is_found_again() {
             figures.peers.iter().any(|p| p.node == other && !p.up)
         })
         .await;
-        world
-            .node(owner)
-            .transport
-            .set_address(other, Some(address));
+        world.node(owner).transport.set_address(other, Some(address));
         world.agree().await;
         let figures = world.node(owner).transport.figures();
-        let peer = figures
-            .peers
-            .iter()
-            .find(|p| p.node == other)
-            .expect("a connection");
+        let peer = figures.peers.iter().find(|p| p.node == other).expect("a connection");
         assert!(peer.up && peer.connects == 2, "{peer:?}");
     });
 }

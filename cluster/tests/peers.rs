@@ -14,9 +14,7 @@ fn proposals_reach_every_replica() {
         *world = World::of_three().await;
         let owner = world.owner().await;
         let lines: Vec<String> = (0..200).map(|n| format!("line {n}")).collect();
-        let proposals = lines
-            .iter()
-            .map(|line| world.node(owner).try_say(line, soon()));
+        let proposals = lines.iter().map(|line| world.node(owner).try_say(line, soon()));
         for proposed in futures::future::join_all(proposals).await {
             proposed.expect("applied");
         }
@@ -35,12 +33,7 @@ fn proposals_reach_every_replica() {
         assert!(at.is_ok(), "{at:?}");
         for other in (1..=3).filter(|id| *id != owner) {
             let refused = world.node(other).try_say("not here", soon()).await;
-            assert_eq!(
-                refused,
-                Err(ProposeError::NotOwner {
-                    leader: Some(owner)
-                })
-            );
+            assert_eq!(refused, Err(ProposeError::NotOwner { leader: Some(owner) }));
         }
         let figures = world.node(owner).transport.figures();
         assert_eq!(figures.strangers, 0);
@@ -132,10 +125,7 @@ fn the_leadership_is_given_to_a_voter_and_comes_back() {
         for round in 0..4 {
             let target = owner % 3 + 1;
             let group = &world.node(owner).group;
-            group
-                .transfer_to(target, soon())
-                .await
-                .expect("transferred");
+            group.transfer_to(target, soon()).await.expect("transferred");
             assert!(!world.node(owner).owns());
             assert_eq!(world.owner_among(|id| id == target).await, target);
             owner = target;
@@ -145,33 +135,15 @@ fn the_leadership_is_given_to_a_voter_and_comes_back() {
         let group = &world.node(owner).group;
         group.transfer_to(owner, soon()).await.expect("it has it");
         let stranger = group.transfer_to(9, soon()).await.expect_err("no voter");
-        assert!(
-            stranger.to_string().contains("node 9 is not a voter"),
-            "{stranger}"
-        );
+        assert!(stranger.to_string().contains("node 9 is not a voter"), "{stranger}");
         let other = owner % 3 + 1;
         let not_mine = world.node(other).group.transfer_to(other, soon()).await;
         let not_mine = not_mine.expect_err("not the owner");
-        assert!(
-            not_mine
-                .to_string()
-                .contains(&format!("node {owner} leads")),
-            "{not_mine}"
-        );
+        assert!(not_mine.to_string().contains(&format!("node {owner} leads")), "{not_mine}");
         // A replica with gaps in its history declines to lead, so the owner stays.
-        world
-            .node(other)
-            .keeper
-            .whole
-            .store(false, std::sync::atomic::Ordering::Relaxed);
-        let refused = group
-            .transfer_to(other, soon())
-            .await
-            .expect_err("cannot lead");
-        assert!(
-            refused.to_string().contains("its history is incomplete"),
-            "{refused}"
-        );
+        world.node(other).keeper.whole.store(false, std::sync::atomic::Ordering::Relaxed);
+        let refused = group.transfer_to(other, soon()).await.expect_err("cannot lead");
+        assert!(refused.to_string().contains("its history is incomplete"), "{refused}");
         world.say("still").await;
         // Proposals are still accepted while the transfer waits for a lagging target.
         world.wires.part(owner, other, true);
@@ -208,10 +180,7 @@ fn an_owner_in_a_minority_acknowledges_nothing_and_reads_nothing() {
             world.node(old).try_say("in the minority", soon_over),
             cut_off.read_index(soon_over)
         );
-        assert!(
-            matches!(wrote, Err(ProposeError::Unknown { .. })),
-            "{wrote:?}"
-        );
+        assert!(matches!(wrote, Err(ProposeError::Unknown { .. })), "{wrote:?}");
         assert!(
             matches!(
                 read,
@@ -244,9 +213,7 @@ fn a_follower_that_restarts_unseats_no_owner() {
         for round in 0..4 {
             let follower = (owner + round % 2) % 3 + 1;
             world.kill(follower).await;
-            world
-                .say(&format!("without {follower}, round {round}"))
-                .await;
+            world.say(&format!("without {follower}, round {round}")).await;
             world.restart(follower).await;
             world.agree().await;
             world.settled().await;
@@ -269,16 +236,9 @@ fn a_large_entry_on_a_slow_wire_is_sent_once() {
         // One follower takes 200 ms, and the other takes longer than openraft waits for an append.
         let delayed = owner % 3 + 1;
         world.wires.hold(owner, delayed, true);
-        world
-            .wires
-            .rate
-            .store(20 << 20, std::sync::atomic::Ordering::Relaxed);
+        world.wires.rate.store(20 << 20, std::sync::atomic::Ordering::Relaxed);
         let large = "x".repeat(4 << 20);
-        world
-            .node(owner)
-            .try_say(&large, soon())
-            .await
-            .expect("applied");
+        world.node(owner).try_say(&large, soon()).await.expect("applied");
         tokio::time::sleep(Duration::from_millis(900)).await;
         world.wires.hold(owner, delayed, false);
         world.agree().await;
@@ -303,9 +263,7 @@ fn an_owner_that_no_majority_answers_owns_nothing_until_one_does() {
             world.kill(other).await;
         }
         let lost = role.wait_for(|r| matches!(r, Role::Follower { leader: None }));
-        let lost = tokio::time::timeout_at(soon(), lost)
-            .await
-            .expect("in time");
+        let lost = tokio::time::timeout_at(soon(), lost).await.expect("in time");
         drop(lost.expect("it lives"));
         let refused = world.node(owner).try_say("nobody hears it", soon()).await;
         assert_eq!(refused, Err(ProposeError::NotOwner { leader: None }));
@@ -334,9 +292,7 @@ fn a_replica_whose_history_has_gaps_votes_and_does_not_lead() {
         let gaps = owner % 3 + 1;
         let heir = gaps % 3 + 1;
         let node = world.node(gaps);
-        node.keeper
-            .whole
-            .store(false, std::sync::atomic::Ordering::Relaxed);
+        node.keeper.whole.store(false, std::sync::atomic::Ordering::Relaxed);
         // The history's completeness is checked once a second.
         until("it is known", || !node.group.campaigns()).await;
         world.kill(owner).await;
@@ -344,9 +300,7 @@ fn a_replica_whose_history_has_gaps_votes_and_does_not_lead() {
         assert_eq!(world.owner().await, heir);
         world.say("after").await;
         let node = world.node(gaps);
-        node.keeper
-            .whole
-            .store(true, std::sync::atomic::Ordering::Relaxed);
+        node.keeper.whole.store(true, std::sync::atomic::Ordering::Relaxed);
         until("it is whole again", || node.group.campaigns()).await;
         world.restart(owner).await;
         world.agree().await;
@@ -384,10 +338,7 @@ fn a_restarted_node_listens_before_it_stands_for_election() {
         let before = term(world.node(owner)).expect("it owns");
         world.kill(back).await;
         world.restart(back).await;
-        until("it has heard of the owner", || {
-            world.node(back).group.campaigns()
-        })
-        .await;
+        until("it has heard of the owner", || world.node(back).group.campaigns()).await;
         world.say("nothing happened").await;
         world.agree().await;
         assert_eq!(term(world.node(owner)), Some(before), "it was unseated");
@@ -489,10 +440,7 @@ fn one_way_partitions_lose_no_acknowledged_entries() {
             world.wires.hold(other, deaf, true);
         }
         for n in 0..20 {
-            let proposed = world
-                .node(owner)
-                .try_say(&format!("deaf {n}"), soon())
-                .await;
+            let proposed = world.node(owner).try_say(&format!("deaf {n}"), soon()).await;
             proposed.expect("applied by the other two");
             tokio::time::sleep(Duration::from_millis(100)).await;
         }
@@ -510,11 +458,7 @@ fn one_way_partitions_lose_no_acknowledged_entries() {
         let mute = world.node(owner).try_say("mute", deadline).await;
         assert!(mute.is_err(), "{mute:?}");
         let new = world.owner_among(|id| id != owner).await;
-        world
-            .node(new)
-            .try_say("heard", soon())
-            .await
-            .expect("applied");
+        world.node(new).try_say("heard", soon()).await.expect("applied");
         for other in (1..=3).filter(|id| *id != owner) {
             world.wires.hold(owner, other, false);
         }
@@ -522,12 +466,7 @@ fn one_way_partitions_lose_no_acknowledged_entries() {
         let role = world.node(owner).group.role();
         let is_owner = matches!(&*role.borrow(), Role::Owner { .. });
         assert!(!is_owner || world.owner().await == owner);
-        until("heard everywhere", || {
-            world
-                .nodes
-                .values()
-                .all(|n| n.ledger.get("heard").is_some())
-        })
-        .await;
+        until("heard everywhere", || world.nodes.values().all(|n| n.ledger.get("heard").is_some()))
+            .await;
     });
 }

@@ -9,11 +9,7 @@ use sojourn_cluster::{NodeId, ShardId};
 use std::collections::{BTreeMap, BTreeSet};
 
 fn node(id: NodeId, zone: &str, standing: Standing) -> PlanNode {
-    PlanNode {
-        id,
-        zone: zone.to_owned(),
-        standing,
-    }
+    PlanNode { id, zone: zone.to_owned(), standing }
 }
 
 /// Nodes 1 to `count`, all of them active, each in a zone of its own.
@@ -35,15 +31,8 @@ fn loads(layout: &Layout, nodes: &[PlanNode]) -> [BTreeMap<NodeId, usize>; 2] {
     let active = nodes.iter().filter(|n| n.standing == Standing::Active);
     let active: Vec<NodeId> = active.map(|n| n.id).collect();
     let held = active.iter().map(|id| (*id, layout.shards_of(*id).count()));
-    let owns = |id: NodeId| {
-        shards(layout)
-            .filter(|s| layout.owner(*s) == Some(id))
-            .count()
-    };
-    [
-        held.collect(),
-        active.iter().map(|id| (*id, owns(*id))).collect(),
-    ]
+    let owns = |id: NodeId| shards(layout).filter(|s| layout.owner(*s) == Some(id)).count();
+    [held.collect(), active.iter().map(|id| (*id, owns(*id))).collect()]
 }
 
 /// Whether every load is within 25% of the average, rounded outwards.
@@ -77,17 +66,8 @@ fn check(
     for shard in shards(&made.target).filter(|shard| !fixed.contains(shard)) {
         let voters = made.target.voters(shard);
         prop_assert_eq!(voters.len(), replicas, "{} has {:?}", shard, voters);
-        prop_assert!(
-            voters.iter().all(|v| active.contains_key(v)),
-            "{} has {:?}",
-            shard,
-            voters
-        );
-        let used = voters
-            .iter()
-            .map(|v| active[v])
-            .collect::<BTreeSet<_>>()
-            .len();
+        prop_assert!(voters.iter().all(|v| active.contains_key(v)), "{} has {:?}", shard, voters);
+        let used = voters.iter().map(|v| active[v]).collect::<BTreeSet<_>>().len();
         prop_assert_eq!(used, zones.min(replicas), "{} is on {:?}", shard, voters);
     }
     if evenly && fixed.is_empty() {
@@ -102,14 +82,8 @@ fn check(
         prop_assert!(moved.insert(step.shard) && !fixed.contains(&step.shard));
         let old: BTreeSet<NodeId> = before.voters(step.shard).iter().copied().collect();
         let new: BTreeSet<NodeId> = step.voters.iter().copied().collect();
-        prop_assert_eq!(
-            &new - &old,
-            step.add.iter().copied().collect::<BTreeSet<_>>()
-        );
-        prop_assert_eq!(
-            &old - &new,
-            step.remove.iter().copied().collect::<BTreeSet<_>>()
-        );
+        prop_assert_eq!(&new - &old, step.add.iter().copied().collect::<BTreeSet<_>>());
+        prop_assert_eq!(&old - &new, step.remove.iter().copied().collect::<BTreeSet<_>>());
         prop_assert!(before.voters(step.shard) != step.voters);
         now[usize::from(step.shard.0)].clone_from(&step.voters);
     }
@@ -241,10 +215,7 @@ fn zones_keep_replicas_apart_and_cost_evenness_only_where_they_must() {
     check(&layout, &all, &made, false).expect("holds");
     let [held, owned] = loads(&made.target, &all);
     assert_eq!(held[&1], 32);
-    assert!(
-        held.iter().all(|(id, n)| *id == 1 || (10..=11).contains(n)),
-        "{held:?}"
-    );
+    assert!(held.iter().all(|(id, n)| *id == 1 || (10..=11).contains(n)), "{held:?}");
     assert!(is_even(&owned), "{owned:?}");
     // With a fourth zone, node 1 no longer has to hold every shard.
     all.extend([8, 9, 10].map(|id| node(id, "d", Standing::Active)));
@@ -253,11 +224,8 @@ fn zones_keep_replicas_apart_and_cost_evenness_only_where_they_must() {
     let [held, _] = loads(&next.target, &all);
     assert!(held[&1] < 32, "{held:?}");
     // With two zones, every shard has at least one replica in each.
-    let two: Vec<PlanNode> = all
-        .iter()
-        .filter(|n| n.zone == "a" || n.zone == "b")
-        .cloned()
-        .collect();
+    let two: Vec<PlanNode> =
+        all.iter().filter(|n| n.zone == "a" || n.zone == "b").cloned().collect();
     let layout = Layout::alone(16, 2).expect("a layout");
     check(&layout, &two, &planned(&layout, &two), false).expect("holds");
 }
@@ -281,14 +249,8 @@ fn missing_replicas_are_restored_before_nodes_are_drained() {
         }
     };
     let kinds: Vec<_> = made.moves.iter().map(kind).collect();
-    assert!(
-        kinds.is_sorted() && kinds.contains(&0) && kinds.contains(&1),
-        "{kinds:?}"
-    );
-    assert_eq!(
-        made.target.shards_of(2).count() + made.target.shards_of(3).count(),
-        0
-    );
+    assert!(kinds.is_sorted() && kinds.contains(&0) && kinds.contains(&1), "{kinds:?}");
+    assert_eq!(made.target.shards_of(2).count() + made.target.shards_of(3).count(), 0);
 }
 
 #[test]
@@ -317,28 +279,18 @@ fn an_impossible_plan_fails_with_a_reason() {
         let refused = plan(&layout, nodes, PlacementPolicy { replicas });
         refused.expect_err("no plan").to_string()
     };
-    assert_eq!(
-        why(&nodes(3), 0),
-        "0 replicas were requested, expected 1 to 7"
-    );
-    assert_eq!(
-        why(&nodes(3), 8),
-        "8 replicas were requested, expected 1 to 7"
-    );
+    assert_eq!(why(&nodes(3), 0), "0 replicas were requested, expected 1 to 7");
+    assert_eq!(why(&nodes(3), 8), "8 replicas were requested, expected 1 to 7");
     assert!(
         why(&nodes(2), 3)
             .starts_with("shard 0 includes node 3, which is not among the nodes [1, 2]")
     );
     let mut twice = nodes(3);
     twice.push(node(2, "z", Standing::Dead));
-    assert_eq!(
-        why(&twice, 3),
-        "node 2 is named twice, expected each node once"
-    );
+    assert_eq!(why(&twice, 3), "node 2 is named twice, expected each node once");
     let mut none = nodes(3);
     for (node, standing) in
-        none.iter_mut()
-            .zip([Standing::Draining, Standing::Dead, Standing::Joining])
+        none.iter_mut().zip([Standing::Draining, Standing::Dead, Standing::Joining])
     {
         node.standing = standing;
     }
@@ -358,18 +310,9 @@ fn the_replica_count_is_limited_by_the_node_count() {
     assert_eq!(made.replicas, 2);
     assert_eq!(made.target.voters(ShardId(0)), [2, 3]);
     assert_eq!(made.target.voters(ShardId(1)), [3, 2]);
-    assert!(
-        made.moves
-            .iter()
-            .all(|m| m.add.is_empty() && m.remove == [1])
-    );
+    assert!(made.moves.iter().all(|m| m.add.is_empty() && m.remove == [1]));
     // When shards shrink to one replica, each keeps its current owner.
     let wishes = PlacementPolicy { replicas: 1 };
-    let one = plan(&made.target, &all[1..], wishes)
-        .expect("a plan")
-        .target;
-    assert_eq!(
-        (one.voters(ShardId(0)), one.voters(ShardId(1))),
-        (&[2][..], &[3][..])
-    );
+    let one = plan(&made.target, &all[1..], wishes).expect("a plan").target;
+    assert_eq!((one.voters(ShardId(0)), one.voters(ShardId(1))), (&[2][..], &[3][..]));
 }

@@ -54,20 +54,14 @@ fn a_restart_resumes_from_the_checkpoint_after_a_purge() {
         }
         let covered = checkpoint(&group).await;
         // With no new entries, a second checkpoint returns the same position.
-        assert_eq!(
-            group.checkpoint_now().await.expect("done"),
-            Ok(Some(covered))
-        );
+        assert_eq!(group.checkpoint_now().await.expect("done"), Ok(Some(covered)));
         for n in 0..10 {
             say(&group, &format!("later {n}")).await;
         }
         let second = checkpoint(&group).await;
         assert!(second.index > covered.index);
         assert_eq!(
-            (
-                ledger.cuts.load(Ordering::Relaxed),
-                ledger.full_cuts.load(Ordering::Relaxed)
-            ),
+            (ledger.cuts.load(Ordering::Relaxed), ledger.full_cuts.load(Ordering::Relaxed)),
             (2, 1)
         );
         say(&group, "after both").await;
@@ -76,10 +70,7 @@ fn a_restart_resumes_from_the_checkpoint_after_a_purge() {
     });
     killed(async {
         let (_host, group, ledger) = open_shard(config(dir.path())).await;
-        assert_eq!(
-            group.opened().source,
-            Source::Checkpoint { at: Some(first) }
-        );
+        assert_eq!(group.opened().source, Source::Checkpoint { at: Some(first) });
         assert_eq!(ledger.len(), 1011);
         assert!(
             ledger.applied_entries.load(Ordering::Relaxed) <= 1,
@@ -102,13 +93,8 @@ fn the_machine_closes_its_group_and_no_other() {
         owned(&one).await;
         owned(&two).await;
         say(&one, "fine").await;
-        let died = one
-            .propose(EntryKind::Decisions, Bytes::from_static(b"bomb"), soon())
-            .await;
-        assert!(
-            matches!(died, Err(ProposeError::Unknown { .. })),
-            "{died:?}"
-        );
+        let died = one.propose(EntryKind::Decisions, Bytes::from_static(b"bomb"), soon()).await;
+        assert!(matches!(died, Err(ProposeError::Unknown { .. })), "{died:?}");
         let mut role = one.role();
         let closed = role
             .wait_for(|r| matches!(r, sojourn_cluster::Role::Closed { .. }))
@@ -118,17 +104,9 @@ fn the_machine_closes_its_group_and_no_other() {
         let sojourn_cluster::Role::Closed { reason } = closed else {
             unreachable!("waited for it")
         };
-        assert!(
-            reason.contains("shard 0") && reason.contains("an impossible entry"),
-            "{reason}"
-        );
-        let after = one
-            .propose(EntryKind::Decisions, Bytes::from_static(b"more"), soon())
-            .await;
-        assert!(
-            matches!(after, Err(ProposeError::Closed { .. })),
-            "{after:?}"
-        );
+        assert!(reason.contains("shard 0") && reason.contains("an impossible entry"), "{reason}");
+        let after = one.propose(EntryKind::Decisions, Bytes::from_static(b"more"), soon()).await;
+        assert!(matches!(after, Err(ProposeError::Closed { .. })), "{after:?}");
         assert_eq!(say(&two, "still here").await, 1);
     });
     killed(async {
@@ -161,46 +139,23 @@ fn the_machine_closes_its_group_and_no_other() {
 fn entries_are_refused_before_they_are_proposed() {
     let dir = tempfile::tempdir().expect("a folder");
     killed(async {
-        let (host, group, _) = own_shard(HostConfig {
-            max_entry_bytes: 100,
-            ..config(dir.path())
-        })
-        .await;
-        let large = group
-            .propose(EntryKind::Decisions, Bytes::from(vec![0; 101]), soon())
-            .await;
-        assert_eq!(
-            large,
-            Err(ProposeError::TooLarge {
-                bytes: 101,
-                limit: 100
-            })
-        );
-        let again = host
-            .open_group(SHARD, machine(&Ledger::new()), vec![1])
-            .await
-            .expect_err("is open");
+        let (host, group, _) =
+            own_shard(HostConfig { max_entry_bytes: 100, ..config(dir.path()) }).await;
+        let large = group.propose(EntryKind::Decisions, Bytes::from(vec![0; 101]), soon()).await;
+        assert_eq!(large, Err(ProposeError::TooLarge { bytes: 101, limit: 100 }));
+        let again =
+            host.open_group(SHARD, machine(&Ledger::new()), vec![1]).await.expect_err("is open");
         assert!(matches!(again, OpenError::AlreadyOpen { group: SHARD }));
         let other = host
             .open_group(GroupId(9), machine(&Ledger::new()), vec![2, 3])
             .await
             .expect_err("not a voter");
-        assert!(
-            other.to_string().contains("do not include this node, 1"),
-            "{other}"
-        );
+        assert!(other.to_string().contains("do not include this node, 1"), "{other}");
         let locked = Host::open(config(dir.path())).await.expect_err("is in use");
         assert!(matches!(locked, OpenError::Locked { .. }), "{locked}");
         group.close().await;
-        let closed = group
-            .propose(EntryKind::Decisions, Bytes::new(), soon())
-            .await;
-        assert_eq!(
-            closed,
-            Err(ProposeError::Closed {
-                reason: "closed".to_owned()
-            })
-        );
+        let closed = group.propose(EntryKind::Decisions, Bytes::new(), soon()).await;
+        assert_eq!(closed, Err(ProposeError::Closed { reason: "closed".to_owned() }));
     });
 }
 
@@ -212,10 +167,7 @@ fn a_confirmed_read_sees_everything_acknowledged_before() {
         for n in 0..20 {
             let text = format!("line {n}");
             let body = Bytes::from(text.clone());
-            let done = group
-                .propose(EntryKind::Decisions, body, soon())
-                .await
-                .expect("applied");
+            let done = group.propose(EntryKind::Decisions, body, soon()).await.expect("applied");
             let reads = futures::future::join_all((0..8).map(|_| group.read_index(soon()))).await;
             for read in reads {
                 let at = read.expect("confirmed");
@@ -223,9 +175,8 @@ fn a_confirmed_read_sees_everything_acknowledged_before() {
             }
             assert_eq!(ledger.get(&text).map(|l| l.first), Some(done.at));
         }
-        let late = group
-            .read_index(tokio::time::Instant::now() - std::time::Duration::from_secs(1))
-            .await;
+        let late =
+            group.read_index(tokio::time::Instant::now() - std::time::Duration::from_secs(1)).await;
         assert!(matches!(late, Err(ProposeError::Unknown { .. }) | Ok(_)));
     });
 }
@@ -235,25 +186,15 @@ fn without_a_majority_nobody_owns() {
     let dir = tempfile::tempdir().expect("a folder");
     killed(async {
         let host = open(dir.path()).await;
-        let group = host
-            .open_group(SHARD, machine(&Ledger::new()), vec![1, 2, 3])
-            .await
-            .expect("opens");
+        let group =
+            host.open_group(SHARD, machine(&Ledger::new()), vec![1, 2, 3]).await.expect("opens");
         let mut role = group.role();
         let owned = role.wait_for(|r| matches!(r, sojourn_cluster::Role::Owner { .. }));
         let owned = tokio::time::timeout(std::time::Duration::from_secs(2), owned).await;
         assert!(owned.is_err(), "one of three is no majority");
-        let refused = group
-            .propose(EntryKind::Decisions, Bytes::from_static(b"x"), soon())
-            .await;
-        assert!(
-            matches!(refused, Err(ProposeError::NotOwner { .. })),
-            "{refused:?}"
-        );
-        assert!(matches!(
-            group.read_index(soon()).await,
-            Err(ProposeError::NotOwner { .. })
-        ));
+        let refused = group.propose(EntryKind::Decisions, Bytes::from_static(b"x"), soon()).await;
+        assert!(matches!(refused, Err(ProposeError::NotOwner { .. })), "{refused:?}");
+        assert!(matches!(group.read_index(soon()).await, Err(ProposeError::NotOwner { .. })));
     });
 }
 

@@ -30,36 +30,24 @@ async fn node(id: NodeId, also: bool) -> Node {
     assert_eq!(transport.local_addr().port(), port);
     if also {
         let (reporter, service) = tonic_health::server::health_reporter();
-        reporter
-            .set_service_status(id.to_string(), tonic_health::ServingStatus::Serving)
-            .await;
+        reporter.set_service_status(id.to_string(), tonic_health::ServingStatus::Serving).await;
         transport.serve_also(Routes::new(service));
     }
     let dir = tempfile::tempdir().expect("a folder");
     let cfg = crate::common::config(dir.path());
     let host = Host::open_among(cfg, transport.clone()).await;
-    Node {
-        transport,
-        host: host.expect("it opens"),
-        _dir: dir,
-    }
+    Node { transport, host: host.expect("it opens"), _dir: dir }
 }
 
 async fn is_there(channel: Channel, service: NodeId) -> Result<bool, tonic::Status> {
-    let request = HealthCheckRequest {
-        service: service.to_string(),
-    };
+    let request = HealthCheckRequest { service: service.to_string() };
     let answer = HealthClient::new(channel).check(request).await?;
     Ok(answer.into_inner().status == ServingStatus::Serving as i32)
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn other_services_are_reached_by_node_and_by_address() {
-    let (one, two, three) = (
-        node(1, true).await,
-        node(2, true).await,
-        node(3, false).await,
-    );
+    let (one, two, three) = (node(1, true).await, node(2, true).await, node(3, false).await);
     let unknown = one.transport.channel(2).expect_err("it is nowhere yet");
     assert!(
         matches!(&unknown, TransportError::Unreachable { node: 2, why } if why.contains("address is unknown"))
@@ -79,10 +67,7 @@ async fn other_services_are_reached_by_node_and_by_address() {
     // A node that has moved is found at its new address.
     one.transport.set_address(2, address(&three));
     let refused = is_there(one.transport.channel(2).expect("known"), 2).await;
-    assert_eq!(
-        refused.expect_err("no such service").code(),
-        Code::Unimplemented
-    );
+    assert_eq!(refused.expect_err("no such service").code(), Code::Unimplemented);
     one.transport.set_address(2, None);
     assert!(one.transport.channel(2).is_err());
     // A node that has no ID yet connects by address.
@@ -105,14 +90,8 @@ async fn invalid_and_unreachable_addresses_are_reported() {
         ("host:99999", "expected host:port"),
         ("", "expected host:port"),
     ] {
-        let error = dialer
-            .channel_to(address)
-            .expect_err("no address")
-            .to_string();
-        assert!(
-            error.contains(why) && error.contains(&format!("{address:?}")),
-            "{error}"
-        );
+        let error = dialer.channel_to(address).expect_err("no address").to_string();
+        assert!(error.contains(why) && error.contains(&format!("{address:?}")), "{error}");
     }
     let listener = TcpListener::bind("127.0.0.1:0").await.expect("a socket");
     let address = listener.local_addr().expect("an address").to_string();

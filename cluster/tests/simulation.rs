@@ -56,10 +56,8 @@ impl World {
 
     fn round(&mut self, round: u64) {
         seed_thread(self.dice.roll());
-        let runtime = tokio::runtime::Builder::new_current_thread()
-            .enable_time()
-            .start_paused(true)
-            .build();
+        let runtime =
+            tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build();
         let runtime = runtime.expect("a runtime");
         runtime.block_on(self.live(round));
         // Simulate a power failure, which stops every task abruptly.
@@ -92,10 +90,8 @@ impl World {
         let mut groups = Vec::new();
         for (id, history) in &self.histories {
             let ledger = Ledger::with_history(history.clone());
-            let group = host
-                .open_group(*id, machine(&ledger), vec![1])
-                .await
-                .expect("the group opens");
+            let group =
+                host.open_group(*id, machine(&ledger), vec![1]).await.expect("the group opens");
             match group.opened().source {
                 Source::Checkpoint { .. } => self.seen.from_checkpoint += 1,
                 Source::History { .. } => self.seen.from_history += 1,
@@ -134,10 +130,7 @@ impl World {
         sleep(Duration::from_millis(self.dice.below(400))).await;
         for (group, ledger) in &groups {
             if matches!(*group.role().borrow(), Role::Owner { .. })
-                && group
-                    .read_index(Instant::now() + Duration::from_secs(1))
-                    .await
-                    .is_ok()
+                && group.read_index(Instant::now() + Duration::from_secs(1)).await.is_ok()
             {
                 self.check(group.id(), ledger);
             }
@@ -186,10 +179,7 @@ async fn propose(
         let text = format!("{name}/{n}");
         // Some deadlines are too short on purpose.
         let deadline = Instant::now() + Duration::from_micros(200 + dice.below(40_000));
-        match group
-            .propose(EntryKind::Decisions, Bytes::from(text.clone()), deadline)
-            .await
-        {
+        match group.propose(EntryKind::Decisions, Bytes::from(text.clone()), deadline).await {
             Ok(done) => {
                 acknowledged.lock().insert((group.id(), text), done.at);
             }

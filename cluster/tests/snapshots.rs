@@ -21,16 +21,8 @@ async fn giver(world: &World) -> Arc<PeerTransport> {
 /// Begins a snapshot that is ahead of whatever node 1 has.
 async fn begun(giver: &PeerTransport) -> (SnapshotOut, SnapshotAnswer) {
     let mut out = giver.open_snapshot(1).await.expect("it is opened");
-    let vote = proto::VoteRecord {
-        term: 900,
-        node: 2,
-        committed: true,
-    };
-    let at = proto::LogPosition {
-        term: 899,
-        node: 2,
-        index: 10_000,
-    };
+    let vote = proto::VoteRecord { term: 900, node: 2, committed: true };
+    let at = proto::LogPosition { term: 899, node: 2, index: 10_000 };
     let voters = proto::VoterSet { nodes: vec![1, 2] };
     let cover = proto::Cover {
         group: SHARD.0,
@@ -41,11 +33,8 @@ async fn begun(giver: &PeerTransport) -> (SnapshotOut, SnapshotAnswer) {
         }),
         membership_at: Some(at),
     };
-    let begin = proto::SnapshotBegin {
-        vote: Some(vote),
-        cover: Some(cover),
-        id: "from afar".to_owned(),
-    };
+    let begin =
+        proto::SnapshotBegin { vote: Some(vote), cover: Some(cover), id: "from afar".to_owned() };
     let sent = out.parts.send(SnapshotPart::Begin(begin)).await;
     sent.expect("there is room");
     let answer = tokio::time::timeout_at(soon(), out.answers.recv()).await;
@@ -105,10 +94,7 @@ fn snapshots_do_not_leak_connections() {
             let end = tokio::time::timeout_at(soon(), refused.answers.recv()).await;
             assert!(end.expect("it ends").is_none_or(|last| last.is_err()));
         }
-        until("only the link is left", || {
-            transport.figures().incoming == 1
-        })
-        .await;
+        until("only the link is left", || transport.figures().incoming == 1).await;
     });
 }
 
@@ -146,9 +132,7 @@ fn an_abandoned_snapshot_with_queued_parts_does_not_block_the_next() {
 fn chunk(body: &[u8]) -> Bytes {
     let length = u32::try_from(body.len()).expect("it is small");
     let rest = [&[0], &length.to_le_bytes()[..], body].concat();
-    [&crc32c::crc32c(&rest).to_le_bytes()[..], &rest]
-        .concat()
-        .into()
+    [&crc32c::crc32c(&rest).to_le_bytes()[..], &rest].concat().into()
 }
 
 #[test]

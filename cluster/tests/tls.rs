@@ -73,20 +73,13 @@ struct Node {
 
 impl Node {
     async fn open(id: NodeId, tls: Option<PeerTls>) -> Node {
-        let peers = PeerConfig {
-            tls,
-            ..peer_config(id)
-        };
+        let peers = PeerConfig { tls, ..peer_config(id) };
         let transport = PeerTransport::bind(peers).await.expect("it listens");
         let (_, service) = tonic_health::server::health_reporter();
         transport.serve_also(Routes::new(service));
         let dir = folder();
         let host = Host::open_among(crate::common::config(dir.path()), transport.clone()).await;
-        Node {
-            transport,
-            host: host.expect("it opens"),
-            _dir: dir,
-        }
+        Node { transport, host: host.expect("it opens"), _dir: dir }
     }
 
     fn address(&self) -> String {
@@ -108,17 +101,12 @@ impl Node {
     }
 
     async fn reaches(&self) {
-        until("the other node is reached", || {
-            self.transport.figures().peers[0].up
-        })
-        .await;
+        until("the other node is reached", || self.transport.figures().peers[0].up).await;
     }
 
     async fn asks(&self, node: NodeId) {
         let channel = self.transport.channel(node).expect("an address is known");
-        let answer = HealthClient::new(channel)
-            .check(HealthCheckRequest::default())
-            .await;
+        let answer = HealthClient::new(channel).check(HealthCheckRequest::default()).await;
         answer.expect("answered");
     }
 }
@@ -137,9 +125,7 @@ async fn without_certificate(to: &Node, authority: &Authority) -> std::io::Resul
         .with_no_client_auth();
     let stream = TcpStream::connect(to.address()).await?;
     let name = ServerName::try_from("127.0.0.1").expect("a name");
-    let mut stream = TlsConnector::from(Arc::new(client))
-        .connect(name, stream)
-        .await?;
+    let mut stream = TlsConnector::from(Arc::new(client)).connect(name, stream).await?;
     stream.read(&mut [0; 16]).await
 }
 
@@ -178,16 +164,13 @@ async fn a_peer_without_a_valid_certificate_is_rejected_with_a_reason() {
     let (authority, other) = (Authority::new("one"), Authority::new("other"));
     let (here, there, mixed, named) = (folder(), folder(), folder(), folder());
     let one = Node::open(1, Some(authority.issue(here.path(), "127.0.0.1"))).await;
-    let none = without_certificate(&one, &authority)
-        .await
-        .expect_err("refused");
+    let none = without_certificate(&one, &authority).await.expect_err("refused");
     assert!(none.to_string().contains("CertificateRequired"), "{none}");
     until("it is counted", || one.transport.figures().strangers == 1).await;
     // With different authorities, neither side trusts the other.
     let two = Node::open(2, Some(other.issue(there.path(), "127.0.0.1"))).await;
     two.transport.set_address(1, Some(one.address()));
-    two.cannot_reach("the other side's certificate is not accepted: UnknownIssuer")
-        .await;
+    two.cannot_reach("the other side's certificate is not accepted: UnknownIssuer").await;
     // This node trusts both authorities, but node 1 does not trust its certificate.
     let tls = other.issue(mixed.path(), "127.0.0.1");
     std::fs::write(&tls.ca, [other.0.pem(), authority.0.pem()].concat()).expect("written");
@@ -222,9 +205,7 @@ async fn both_sides_report_a_tls_mismatch() {
     // Calls to the port's other services report the mismatch too.
     let dialer = Dialer::new(&PeerConfig::default()).expect("settings");
     let channel = dialer.channel_to(&with.address()).expect("an address");
-    let refused = HealthClient::new(channel)
-        .check(HealthCheckRequest::default())
-        .await;
+    let refused = HealthClient::new(channel).check(HealthCheckRequest::default()).await;
     let refused = refused.expect_err("refused");
     let mut texts = vec![refused.to_string()];
     let mut cause = std::error::Error::source(&refused);
@@ -232,10 +213,7 @@ async fn both_sides_report_a_tls_mismatch() {
         texts.push(inner.to_string());
         cause = inner.source();
     }
-    assert!(
-        texts.iter().any(|text| text.contains("wants TLS")),
-        "{texts:?}"
-    );
+    assert!(texts.iter().any(|text| text.contains("wants TLS")), "{texts:?}");
     for node in [with, without] {
         node.host.close().await;
     }
@@ -256,10 +234,7 @@ async fn certificates_are_renewed_without_a_restart_and_broken_ones_change_nothi
     let good = std::fs::read(&cert).expect("read");
     std::fs::copy(there.path().join("cert.pem"), &cert).expect("written");
     without_certificate(&one, &old).await.expect_err("refused");
-    until("the broken file is noticed", || {
-        figures(&one).refused.is_some()
-    })
-    .await;
+    until("the broken file is noticed", || figures(&one).refused.is_some()).await;
     let why = figures(&one).refused.expect("a reason");
     assert!(why.contains("cert.pem") && why.contains("key.pem"), "{why}");
     assert_eq!(figures(&one).reloads, 0);
@@ -270,10 +245,7 @@ async fn certificates_are_renewed_without_a_restart_and_broken_ones_change_nothi
     // Replace all the files, including the authority's. Existing connections stay open.
     new.issue(here.path(), "127.0.0.1");
     new.issue(there.path(), "127.0.0.1");
-    until("both have looked", || {
-        figures(&one).reloads == 1 && figures(&two).reloads == 1
-    })
-    .await;
+    until("both have looked", || figures(&one).reloads == 1 && figures(&two).reloads == 1).await;
     assert_eq!(two.transport.figures().peers[0].connects, 1);
     let now = without_certificate(&one, &new).await.expect_err("refused");
     assert!(now.to_string().contains("CertificateRequired"), "{now}");
@@ -292,61 +264,35 @@ async fn certificates_are_renewed_without_a_restart_and_broken_ones_change_nothi
 async fn files_that_cannot_be_used_are_named() {
     let (authority, dir) = (Authority::new("one"), folder());
     let why = |tls: PeerTls| {
-        let refused = Dialer::new(&PeerConfig {
-            tls: Some(tls),
-            ..PeerConfig::default()
-        });
+        let refused = Dialer::new(&PeerConfig { tls: Some(tls), ..PeerConfig::default() });
         match refused.expect_err("refused") {
             OpenError::Config { name, why } if name == "tls" => why,
             other => panic!("{other}"),
         }
     };
     let good = authority.issue(dir.path(), "127.0.0.1");
-    let gone = PeerTls {
-        ca: dir.path().join("nowhere.pem"),
-        ..good.clone()
-    };
+    let gone = PeerTls { ca: dir.path().join("nowhere.pem"), ..good.clone() };
     assert!(why(gone).contains("nowhere.pem cannot be read"));
-    let swapped = PeerTls {
-        cert: good.key.clone(),
-        key: good.cert.clone(),
-        ca: good.ca.clone(),
-    };
+    let swapped = PeerTls { cert: good.key.clone(), key: good.cert.clone(), ca: good.ca.clone() };
     let text = why(swapped);
     assert!(text.contains("key.pem contains no certificate"), "{text}");
-    let no_key = PeerTls {
-        key: good.cert.clone(),
-        ..good.clone()
-    };
+    let no_key = PeerTls { key: good.cert.clone(), ..good.clone() };
     let text = why(no_key);
-    assert!(
-        text.contains("the private key") && text.contains("cert.pem"),
-        "{text}"
-    );
+    assert!(text.contains("the private key") && text.contains("cert.pem"), "{text}");
     let garbage = dir.path().join("garbage.pem");
     let text = "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n";
     std::fs::write(&garbage, text).expect("written");
-    let text = why(PeerTls {
-        ca: garbage,
-        ..good
-    });
+    let text = why(PeerTls { ca: garbage, ..good });
     assert!(text.contains("garbage.pem cannot be used"), "{text}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_date_of_a_certificate_is_known_and_named() {
     let (authority, here, there) = (Authority::new("one"), folder(), folder());
-    let old = Node::open(
-        1,
-        Some(authority.issue_until(here.path(), "127.0.0.1", 2020)),
-    )
-    .await;
+    let old = Node::open(1, Some(authority.issue_until(here.path(), "127.0.0.1", 2020))).await;
     let good = Node::open(2, Some(authority.issue(there.path(), "127.0.0.1"))).await;
     let expires = |node: &Node| node.transport.figures().tls.and_then(|tls| tls.expires);
-    assert_eq!(
-        [expires(&old), expires(&good)],
-        [Some(1_577_836_800), Some(4_102_444_800)]
-    );
+    assert_eq!([expires(&old), expires(&good)], [Some(1_577_836_800), Some(4_102_444_800)]);
     good.transport.set_address(1, Some(old.address()));
     good.cannot_reach("expired on 2020-01-01, 00:00 UTC").await;
 }

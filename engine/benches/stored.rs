@@ -52,12 +52,7 @@ fn decision() -> Decision {
     let customer = moves.identifiers[0].clone();
     let hash = customer_hash(WORKSPACE, &customer);
     let cause = Cause::Signal(signal_to(&moves));
-    let id = |counter| DecisionId {
-        term: 3,
-        node: 1,
-        epoch: 1_795_000_000_000_000,
-        counter,
-    };
+    let id = |counter| DecisionId { term: 3, node: 1, epoch: 1_795_000_000_000_000, counter };
     Decision {
         id: id(1_001),
         previous: Some(id(1_000)),

@@ -30,11 +30,7 @@ pub struct ShardSummary {
 
 /// Summarises a workspace's audiences on a shard.
 pub fn summary(context: &ShardContext, workspace: &str) -> ShardSummary {
-    let audiences = context
-        .view()
-        .workspace_or_empty(workspace)
-        .audiences
-        .clone();
+    let audiences = context.view().workspace_or_empty(workspace).audiences.clone();
     let state = context.state.lock();
     let Some(stored) = state.audiences.0.get(workspace) else {
         return ShardSummary::default();
@@ -63,15 +59,10 @@ pub fn scan(
     buckets: usize,
     visit: &mut dyn FnMut(u64, &CustomerState) -> Result<(), ReadError>,
 ) -> Result<Option<u64>, ReadError> {
-    scan_all(
-        context,
-        from,
-        buckets,
-        &mut |hash, record| match record.workspace == workspace {
-            true => visit(hash, record),
-            false => Ok(()),
-        },
-    )
+    scan_all(context, from, buckets, &mut |hash, record| match record.workspace == workspace {
+        true => visit(hash, record),
+        false => Ok(()),
+    })
 }
 
 /// Like [`scan`], for all workspaces.
@@ -81,15 +72,10 @@ pub(crate) fn scan_all(
     buckets: usize,
     visit: &mut dyn FnMut(u64, &CustomerState) -> Result<(), ReadError>,
 ) -> Result<Option<u64>, ReadError> {
-    scan_records(
-        context,
-        from,
-        buckets,
-        &mut |hash, record| match record.pointer() {
-            None => visit(hash, record),
-            Some(_) => Ok(()),
-        },
-    )
+    scan_records(context, from, buckets, &mut |hash, record| match record.pointer() {
+        None => visit(hash, record),
+        Some(_) => Ok(()),
+    })
 }
 
 /// Like [`scan_all`], including the records that have been merged into another.

@@ -61,20 +61,14 @@ pub fn current() -> Option<Arc<Operation>> {
 
 /// Identifies a customer without revealing the identifier. It cannot be computed without the cluster's key.
 pub fn pseudonym(key: &[u8], workspace: &str, customer: &Identifier) -> [u8; 16] {
-    let words = [
-        "customer pseudonym",
-        workspace,
-        customer.name.as_str(),
-        customer.value.as_str(),
-    ];
+    let words = ["customer pseudonym", workspace, customer.name.as_str(), customer.value.as_str()];
     let mac = keyed(key, &words);
     std::array::from_fn(|index| mac[index])
 }
 
 /// A pseudonym as rows show it. Empty if the cluster has no key yet.
 pub fn pseudonym_text(key: Option<&[u8]>, workspace: &str, customer: &Identifier) -> String {
-    key.map(|key| hex::encode(pseudonym(key, workspace, customer)))
-        .unwrap_or_default()
+    key.map(|key| hex::encode(pseudonym(key, workspace, customer))).unwrap_or_default()
 }
 
 /// Sets a row's time, expiry and defaults, and truncates its texts, before it is proposed. All rows from the same day expire
@@ -103,15 +97,8 @@ pub(crate) fn link(
     row.number = chain.number + 1;
     row.previous = std::mem::take(&mut chain.hash);
     row.hash = hex::encode(Sha256::digest(sojourn_proto::audit::hashed_text(&row)));
-    *chain = AuditChain {
-        number: row.number,
-        at: row.at,
-        hash: row.hash.clone(),
-    };
-    AuditRecord {
-        index,
-        row: Some(row),
-    }
+    *chain = AuditChain { number: row.number, at: row.at, hash: row.hash.clone() };
+    AuditRecord { index, row: Some(row) }
 }
 
 /// Writes a row to the process's log, for an external collector.

@@ -32,17 +32,12 @@ fn each_part(pages: &[u8], mut each: impl FnMut(Part) -> Result<(), String>) -> 
         reader.read_exact(&mut length).map_err(unreadable)?;
         let length = u32::from_le_bytes(length) as usize;
         if length > PART_MAX {
-            return Err(format!(
-                "a part has {length} bytes, the limit is {PART_MAX}"
-            ));
+            return Err(format!("a part has {length} bytes, the limit is {PART_MAX}"));
         }
         let mut bytes = vec![0; length];
         reader.read_exact(&mut bytes).map_err(unreadable)?;
         let part = BackupPart::decode(bytes::Bytes::from(bytes)).map_err(|e| e.to_string())?;
-        each(
-            part.part
-                .ok_or("a part was written by a later version of Sojourn")?,
-        )?;
+        each(part.part.ok_or("a part was written by a later version of Sojourn")?)?;
     }
     Ok(())
 }

@@ -46,11 +46,7 @@ pub fn summarise<'a>(
     }
     let mut frequent: Vec<BatchReason> = totals
         .into_iter()
-        .map(|((outcome, reason), count)| BatchReason {
-            outcome,
-            reason: reason.to_owned(),
-            count,
-        })
+        .map(|((outcome, reason), count)| BatchReason { outcome, reason: reason.to_owned(), count })
         .collect();
     frequent.sort_by_key(|one| Reverse(one.count));
     frequent.truncate(limits::BATCH_REASONS_SHOWN);

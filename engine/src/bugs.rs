@@ -14,10 +14,7 @@ pub(crate) fn panic_point(name: impl std::fmt::Display) {
         && let Some(dir) = &*DIR
     {
         let once = std::fs::remove_file(dir.join(format!("{name}.once"))).is_ok();
-        assert!(
-            !once && !dir.join(name.to_string()).exists(),
-            "injected at {name}"
-        );
+        assert!(!once && !dir.join(name.to_string()).exists(), "injected at {name}");
     }
 }
 
@@ -78,9 +75,7 @@ mod there {
     }
 
     pub(crate) fn cached_pointer(from: Identifier) -> Identifier {
-        POINTERS
-            .with_borrow_mut(|known| known.remove(&from))
-            .unwrap_or(from)
+        POINTERS.with_borrow_mut(|known| known.remove(&from)).unwrap_or(from)
     }
 
     /// Whether this bug is enabled.
@@ -97,8 +92,7 @@ mod there {
     }
 
     fn number(id: Option<DecisionId>) -> u64 {
-        id.and_then(|id| NUMBERS.lock().get(&id).copied())
-            .unwrap_or(0)
+        id.and_then(|id| NUMBERS.lock().get(&id).copied()).unwrap_or(0)
     }
 
     /// Whether a decision was made on exactly this state.

@@ -50,11 +50,7 @@ static CLOCKS: LazyLock<Clocks> = LazyLock::new(|| {
         origin: Instant::now(),
         base: AtomicI64::new(0),
         checked: AtomicI64::new(0),
-        setting: RwLock::new(Setting {
-            offset: 0,
-            is_confirmed: true,
-            leased_at: None,
-        }),
+        setting: RwLock::new(Setting { offset: 0, is_confirmed: true, leased_at: None }),
     };
     clocks.count_sleep();
     clocks.setting.write().offset = clocks.read().offset();
@@ -97,11 +93,7 @@ impl Clocks {
 /// The machine's own clock, which may be wrong. Use it only to compare clocks.
 #[allow(clippy::disallowed_methods)]
 pub fn system() -> Time {
-    Time(
-        SystemTime::now()
-            .duration_since(UNIX_EPOCH)
-            .map_or(0, micros),
-    )
+    Time(SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, micros))
 }
 
 /// Reads the system clock and the steady clock together.
@@ -157,11 +149,7 @@ impl Control {
         let mut setting = CLOCKS.setting.write();
         let is_alone = NODES.load(SeqCst) == 1;
         *setting = Setting {
-            offset: if is_alone || trust.is_confirmed() {
-                trust.offset()
-            } else {
-                setting.offset
-            },
+            offset: if is_alone || trust.is_confirmed() { trust.offset() } else { setting.offset },
             is_confirmed: trust.is_confirmed() || !is_alone,
             leased_at: trust.leased_at().filter(|_| is_alone),
         };
@@ -203,8 +191,7 @@ impl Clock {
 
     /// Like [`is_future`], by this clock.
     pub fn is_future(&self, recorded: Time) -> bool {
-        self.confirmed()
-            .is_some_and(|now| recorded > now.plus(TOLERANCE))
+        self.confirmed().is_some_and(|now| recorded > now.plus(TOLERANCE))
     }
 
     /// The current time, unless it is only an estimate.

@@ -67,10 +67,7 @@ impl RecordId {
     /// An *anonymous key*, which stands in for the record's real key after an erasure. Its name is
     /// empty, so it cannot clash with a real identifier.
     pub fn key(self) -> Identifier {
-        Identifier {
-            name: String::new(),
-            value: self.to_string(),
-        }
+        Identifier { name: String::new(), value: self.to_string() }
     }
 }
 

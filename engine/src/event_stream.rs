@@ -49,10 +49,7 @@ impl PageMessages {
                 },
             )?;
         }
-        Ok(self
-            .by_decision
-            .remove(&of.id.to_string())
-            .unwrap_or_default())
+        Ok(self.by_decision.remove(&of.id.to_string()).unwrap_or_default())
     }
 }
 
@@ -75,19 +72,10 @@ fn entries(
     // Memory is read first, so that a checkpoint in between cannot hide an entry.
     let (applied, mut found): (u64, BTreeMap<_, _>) = {
         let state = shard.state().lock();
-        (
-            state.applied,
-            state.waiting.streamed(workspace, from, limit),
-        )
+        (state.applied, state.waiting.streamed(workspace, from, limit))
     };
-    found.extend(
-        shard
-            .history
-            .streamed(shard.shard, workspace, from, limit)?,
-    );
-    let found = found
-        .into_iter()
-        .filter(|((index, _), _)| *index <= applied);
+    found.extend(shard.history.streamed(shard.shard, workspace, from, limit)?);
+    let found = found.into_iter().filter(|((index, _), _)| *index <= applied);
     Ok((found.take(limit).collect(), applied))
 }
 
@@ -191,9 +179,7 @@ fn change(
                 true => page_messages.take(shard, decision)?,
                 false => Vec::new(),
             };
-            change
-                .events
-                .extend(messages::selected(stream, decision, &events));
+            change.events.extend(messages::selected(stream, decision, &events));
         }
         change.events.extend(events::selected(stream, decision));
     }

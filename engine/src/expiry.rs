@@ -36,10 +36,7 @@ pub fn period(context: &ShardContext, workspace: &str, days: u32) -> Span {
         context.remote.longest_cap(workspace),
         has_streams.then_some(STREAM_KEPT),
     ];
-    needed
-        .into_iter()
-        .flatten()
-        .fold(Span::from_seconds(i64::from(days) * 86_400), Span::max)
+    needed.into_iter().flatten().fold(Span::from_seconds(i64::from(days) * 86_400), Span::max)
 }
 
 /// A workspace's retention period for history, and the time before which history has expired. `None` if it has no period, or
@@ -106,18 +103,11 @@ pub fn plan(
     let mut needed =
         BTreeSet::from_iter(moved.filter(|id| !released.contains(id)).chain(unsettled));
     let mut after = record.without_trace();
-    let mut seen = AllTypes(activity_from(
-        after.expired.take().and_then(|expired| expired.seen),
-    ));
+    let mut seen = AllTypes(activity_from(after.expired.take().and_then(|expired| expired.seen)));
     let (mut old, mut signals, mut messages) = (earlier.kept, 0, Follower::new(context));
     records_while(context, hash, record.first_index, |stored| {
         let (decision, is_old) = (Decision::decode(&stored.bytes)?, stored.index < before);
-        if is_old
-            && messages
-                .add(&decision)?
-                .iter()
-                .any(|event| messages.lacks_signal(event))
-        {
+        if is_old && messages.add(&decision)?.iter().any(|event| messages.lacks_signal(event)) {
             seen.add(SENT_SIGNAL, decision.occurred, None);
         }
         if stored.index < earlier.before {
@@ -132,9 +122,7 @@ pub fn plan(
             }
             Cause::Signal(signal) if !is_old && decision.traced => {
                 let number = context.state.lock().traces.known_number(&signal.r#type);
-                after
-                    .trace
-                    .insert(number, decision.occurred.0, TRACE_EVENTS);
+                after.trace.insert(number, decision.occurred.0, TRACE_EVENTS);
             }
             _ => {}
         }
@@ -147,11 +135,7 @@ pub fn plan(
         kept: old.intersection(&needed).map(ToString::to_string).collect(),
         seen: activity_to(&seen.0),
     }));
-    Ok(Some(Plan {
-        record: after,
-        signals,
-        executions: old.difference(&needed).count() as u64,
-    }))
+    Ok(Some(Plan { record: after, signals, executions: old.difference(&needed).count() as u64 }))
 }
 
 /// Collects the IDs of the executions that a decision changes or takes over in a merge.
@@ -161,12 +145,7 @@ fn add_executions(decision: &Decision, to: &mut BTreeSet<ExecutionId>) -> Result
     if let Cause::Link(link) = &decision.cause
         && let Some(Step::Adopt(adopt)) = &link.step
     {
-        to.extend(
-            packed_from(&adopt.packed)?
-                .executions
-                .iter()
-                .map(|e| e.id(&decision.workspace)),
-        );
+        to.extend(packed_from(&adopt.packed)?.executions.iter().map(|e| e.id(&decision.workspace)));
     }
     Ok(())
 }

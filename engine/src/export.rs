@@ -50,10 +50,7 @@ pub fn shard_rows(
     while let Some(from) = next {
         let (slots, after) = scan::slots(replica, from..=u64::MAX, CUSTOMERS_PER_LOCK);
         for (hash, slot) in slots {
-            page.place = v1::ExportPlace {
-                customer: hash,
-                ..Default::default()
-            };
+            page.place = v1::ExportPlace { customer: hash, ..Default::default() };
             if has_progress && is_time_up() {
                 page.response.next = Some(page.place);
             } else {
@@ -135,9 +132,8 @@ impl Page<'_> {
                 first..=self.window.up_to,
                 |record, decision, events| {
                     self.begin(record.index, record.sub);
-                    for row in events
-                        .iter()
-                        .filter_map(|event| rows::message(selection, decision, event))
+                    for row in
+                        events.iter().filter_map(|event| rows::message(selection, decision, event))
                     {
                         self.push(row, None);
                     }

@@ -20,11 +20,7 @@ pub struct ClusterLevel {
 impl ClusterLevel {
     /// Follows the level stored in a catalog.
     pub fn new(catalog: watch::Receiver<Arc<ClusterState>>) -> ClusterLevel {
-        ClusterLevel {
-            catalog,
-            reached: watch::Sender::new(0),
-            seen: Arc::default(),
-        }
+        ClusterLevel { catalog, reached: watch::Sender::new(0), seen: Arc::default() }
     }
 
     /// A level without a catalog, for simulations.
@@ -55,8 +51,7 @@ impl ClusterLevel {
 
     /// Records that the cluster has reached a level. A lower level is ignored.
     pub fn raise(&self, level: u32) {
-        self.reached
-            .send_if_modified(|now| std::mem::replace(now, level.max(*now)) < level);
+        self.reached.send_if_modified(|now| std::mem::replace(now, level.max(*now)) < level);
     }
 
     /// Waits until the cluster may use a feature.

@@ -28,10 +28,8 @@ use tokio::time::Instant;
 pub use sojourn_proto::stored::record_request::Step;
 
 /// The reply to a signal that cannot be decided until a merge has finished. Nothing was recorded.
-pub const MERGING: Reply = Reply::Overloaded {
-    cause: "merging",
-    retry_after: Duration::from_millis(100),
-};
+pub const MERGING: Reply =
+    Reply::Overloaded { cause: "merging", retry_after: Duration::from_millis(100) };
 
 /// Delivers signals and steps to records, on whichever node owns them.
 pub trait Records: Send + Sync {

@@ -126,13 +126,8 @@ pub fn classify(event: &mut MessageEvent, workspace: &WorkspaceView) {
         && let Some(compiled) = Catalog::version(workspace, &event.journey, event.version)
         && let Some(action) = action_at(&compiled, &event.place)
     {
-        let anyone = Customer::new(Identifier {
-            name: String::new(),
-            value: String::new(),
-        });
-        event.class = MessageClass::of(&event.journey, action, &anyone)
-            .word()
-            .to_owned();
+        let anyone = Customer::new(Identifier { name: String::new(), value: String::new() });
+        event.class = MessageClass::of(&event.journey, action, &anyone).word().to_owned();
     }
 }
 
@@ -143,10 +138,7 @@ pub fn signal_about(
     kind: &str,
     mut data: Value,
 ) -> v1::Signal {
-    let run = execution_of(event)
-        .parse()
-        .ok()
-        .map(|id: ExecutionId| id.run);
+    let run = execution_of(event).parse().ok().map(|id: ExecutionId| id.run);
     data["journey"] = json!(event.journey);
     data["instance"] = json!(event.instance);
     data["run"] = json!(run);
@@ -181,13 +173,8 @@ pub async fn events_of(
     customer: &Customer,
     until: Instant,
 ) -> Result<Vec<MessageEvent>, ReadError> {
-    let request = PastRequest {
-        messages: true,
-        ..PastRequest::default()
-    };
-    Ok(past_of(records, workspace, customer, request, until)
-        .await?
-        .messages)
+    let request = PastRequest { messages: true, ..PastRequest::default() };
+    Ok(past_of(records, workspace, customer, request, until).await?.messages)
 }
 
 /// Reads the signals and message events that `request` selects from all of a customer's records, on whichever nodes own them.
@@ -201,17 +188,11 @@ pub async fn past_of(
     request: PastRequest,
     until: Instant,
 ) -> Result<PastPage, ReadError> {
-    let (mut all, keys) = (
-        PastPage::default(),
-        Vec::from_iter(customer.owned().cloned()),
-    );
+    let (mut all, keys) = (PastPage::default(), Vec::from_iter(customer.owned().cloned()));
     for key in keys {
         let mut next = Some(0);
         while let Some(from) = next {
-            let request = PastRequest {
-                from,
-                ..request.clone()
-            };
+            let request = PastRequest { from, ..request.clone() };
             let input = Arc::new(Input::Link(Box::new(Step::Past(request))));
             let record = CustomerKey::new(workspace, key.clone());
             let Reply::Link(Answer::Past(page)) = records.ask(record, input, until).await else {
@@ -242,10 +223,7 @@ pub fn fold(mut events: Vec<MessageEvent>) -> Vec<MessageRecord> {
     let (mut positions, mut records) = (HashMap::new(), Vec::new());
     for event in events {
         let position = *positions.entry(event.email).or_insert_with(|| {
-            records.push(MessageRecord {
-                created_at: event.time,
-                ..MessageRecord::default()
-            });
+            records.push(MessageRecord { created_at: event.time, ..MessageRecord::default() });
             records.len() - 1
         });
         apply(&mut records[position], event);
@@ -319,10 +297,7 @@ mod tests {
             (&[Waiting, Skipped], Some(MessageStatus::Skipped)),
             (&[Waiting, Opened, Sent], Some(MessageStatus::Sent)),
             (&[Waiting, BouncedLater, Sent], Some(MessageStatus::Bounced)),
-            (
-                &[Waiting, Bounced, Retried, Waiting, Sent],
-                Some(MessageStatus::Sent),
-            ),
+            (&[Waiting, Bounced, Retried, Waiting, Sent], Some(MessageStatus::Sent)),
             (&[Waiting, Failed, Retried], None),
         ] {
             let events = (0..).zip(kinds).map(|(time, kind)| MessageEvent {
@@ -332,11 +307,7 @@ mod tests {
             });
             let mut events = Vec::from_iter(events);
             events.reverse();
-            assert_eq!(
-                fold(events).first().map(MessageRecord::status),
-                expected,
-                "{kinds:?}"
-            );
+            assert_eq!(fold(events).first().map(MessageRecord::status), expected, "{kinds:?}");
         }
     }
 }

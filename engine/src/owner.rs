@@ -157,11 +157,7 @@ impl Shard {
     /// The catalog view for queries: the one that decisions use on the owner, and the newest one
     /// elsewhere.
     pub fn view(&self) -> Arc<View> {
-        if *self.open.borrow() {
-            self.context.view()
-        } else {
-            self.catalog.borrow().clone()
-        }
+        if *self.open.borrow() { self.context.view() } else { self.catalog.borrow().clone() }
     }
 
     /// Waits until decisions use the catalog at `position`. On a timeout, returns the reason.
@@ -335,10 +331,7 @@ impl Shard {
         parts.push(Box::pin(confirmed));
         parts.push(Box::pin(scheduler));
         parts.push(Box::pin(catalog));
-        parts.push(Box::pin(retention::run(
-            self.context.clone(),
-            self.customers.clone(),
-        )));
+        parts.push(Box::pin(retention::run(self.context.clone(), self.customers.clone())));
         let settle = transition_counts::run(&self.context, &self.group);
         parts.push(Box::pin(settle));
         parts.push(Box::pin(crate::batch::runner::run(&self)));
@@ -360,13 +353,7 @@ impl Shard {
     fn next_epoch(&self) -> u64 {
         let last_at = self.context.state.lock().last_at.0;
         let mut last = self.last_epoch.lock();
-        let epoch = self
-            .context
-            .env
-            .clock
-            .now()
-            .0
-            .max(last_at.saturating_add(1));
+        let epoch = self.context.env.clock.now().0.max(last_at.saturating_add(1));
         *last = epoch.unsigned_abs().max(last.saturating_add(1));
         *last
     }
@@ -401,10 +388,7 @@ impl Shard {
         let view = self.catalog.borrow().clone();
         let at = self.context.state.lock().catalog;
         if at > view.position {
-            return Err(format!(
-                "the shard is at catalog {at}, this node at {}",
-                view.position
-            ));
+            return Err(format!("the shard is at catalog {at}, this node at {}", view.position));
         }
         if at < view.position {
             let entry = stored::CatalogAt {
@@ -429,19 +413,13 @@ fn let_go(before: &View, now: &View) -> Vec<LetGo> {
         for (name, journey) in &view.journeys {
             let was = old.and_then(|w| w.journeys.get(name)).map(|j| j.state);
             if was.is_some_and(still) && !still(journey.state) {
-                out.push(LetGo::Journey {
-                    workspace: workspace.clone(),
-                    journey: name.clone(),
-                });
+                out.push(LetGo::Journey { workspace: workspace.clone(), journey: name.clone() });
             }
         }
         for (name, endpoint) in &view.endpoints {
             let was = old.and_then(|w| w.endpoints.get(name));
             if was != Some(endpoint) && endpoint.disabled.is_none() {
-                out.push(LetGo::Endpoint {
-                    workspace: workspace.clone(),
-                    name: name.clone(),
-                });
+                out.push(LetGo::Endpoint { workspace: workspace.clone(), name: name.clone() });
             }
         }
     }

@@ -56,10 +56,7 @@ impl<C: Collector> Reading<C> {
         Reading {
             collector,
             request: PastRequest {
-                types: types
-                    .into_iter()
-                    .map(|(kind, from)| (kind, from.0))
-                    .collect(),
+                types: types.into_iter().map(|(kind, from)| (kind, from.0)).collect(),
                 with_expiry,
                 ..PastRequest::default()
             },
@@ -149,19 +146,13 @@ impl<C: Collector> Reading<C> {
     fn take(&mut self, page: PastPage) -> Result<bool, ReadError> {
         for past in page.signals {
             if past.expired {
-                self.collector
-                    .add_expired(&past.r#type, Time(past.occurred));
+                self.collector.add_expired(&past.r#type, Time(past.occurred));
                 continue;
             }
             let signal = past.signal.map(signal_from_stored).transpose()?;
-            self.collector
-                .add(&past.r#type, Time(past.occurred), signal.as_ref());
+            self.collector.add(&past.r#type, Time(past.occurred), signal.as_ref());
         }
-        self.earliest = self
-            .earliest
-            .into_iter()
-            .chain(page.earliest.map(Time))
-            .min();
+        self.earliest = self.earliest.into_iter().chain(page.earliest.map(Time)).min();
         self.expired_at = self.expired_at.max(page.expired_at.map(Time));
         self.request.from = page.next.unwrap_or(0);
         Ok(page.next.is_some())
@@ -247,9 +238,7 @@ pub fn with_activity(
     if !watchers.is_current(&customer.activity) {
         let mut reading = Reading::for_activity(context, watchers, &customer);
         reading.read_all(context, hash, record)?;
-        Arc::make_mut(&mut customer)
-            .activity
-            .merge(&reading.collector.activity);
+        Arc::make_mut(&mut customer).activity.merge(&reading.collector.activity);
     }
     Ok(customer)
 }
@@ -263,11 +252,7 @@ pub(crate) fn all_types(
 ) -> Result<Activity, ReadError> {
     let (mut types, mut next) = (AllTypes::default(), Some(0));
     while let Some(from) = next {
-        let request = PastRequest {
-            all_types: true,
-            from,
-            ..PastRequest::default()
-        };
+        let request = PastRequest { all_types: true, from, ..PastRequest::default() };
         let page = page::read(context, hash, record, &request)?;
         for past in page.signals {
             types.add(&past.r#type, Time(past.occurred), None);
@@ -314,14 +299,8 @@ pub(crate) async fn ask(
     step: Step,
 ) -> Result<Answer, ReadError> {
     let records = context.remote.records().ok_or(ReadError::Elsewhere)?;
-    let (record, input) = (
-        CustomerKey::new(workspace, key.clone()),
-        Input::Link(Box::new(step)),
-    );
-    match records
-        .ask(record, Arc::new(input), Instant::now() + limits::DEADLINE)
-        .await
-    {
+    let (record, input) = (CustomerKey::new(workspace, key.clone()), Input::Link(Box::new(step)));
+    match records.ask(record, Arc::new(input), Instant::now() + limits::DEADLINE).await {
         Reply::Link(answer) => Ok(answer),
         _ => Err(ReadError::Elsewhere),
     }

@@ -126,11 +126,7 @@ impl Allowance {
     pub fn explain(&self, quota: Daily, now: Time) -> Option<String> {
         let (limit, used, unit) = match quota {
             Daily::Moves => (self.quotas.moves_per_day, self.used(now).moves, "moves"),
-            Daily::Actions => (
-                self.quotas.actions_per_day,
-                self.used(now).actions,
-                "actions",
-            ),
+            Daily::Actions => (self.quotas.actions_per_day, self.used(now).actions, "actions"),
         };
         (limit > 0 && used >= limit).then(|| {
             format!(

@@ -140,11 +140,7 @@ impl Input {
         workspace: &str,
         signal: v1::Signal,
     ) -> Result<(CustomerKey, Input), Vec<Violation>> {
-        let Checked {
-            signal,
-            sent,
-            content,
-        } = signal_from(signal)?;
+        let Checked { signal, sent, content } = signal_from(signal)?;
         let Some(key) = signal.identifiers.first().cloned() else {
             return Err(vec![Violation {
                 field: "signal.identifiers".into(),
@@ -164,12 +160,7 @@ impl Input {
     /// which do not run them.
     pub fn for_turn(&self) -> Option<turn::Input<'_>> {
         Some(match self {
-            Input::Signal {
-                signal,
-                sent,
-                routing,
-                ..
-            } => match sent.history() {
+            Input::Signal { signal, sent, routing, .. } => match sent.history() {
                 v1::History::End => turn::Input::EndHistory,
                 v1::History::Wake => turn::Input::Wake,
                 _ => turn::Input::Signal(Delivery {
@@ -177,31 +168,13 @@ impl Input {
                     ..Delivery::of(signal)
                 }),
             },
-            Input::Command {
-                execution, command, ..
-            } => turn::Input::Command(execution, command),
-            Input::Timer {
-                execution,
-                visit,
-                place,
-                round,
-            } => turn::Input::Timer {
-                execution,
-                visit: *visit,
-                place,
-                round: *round,
-            },
-            Input::ActionResult {
-                execution,
-                action,
-                attempt,
-                result,
-            } => turn::Input::ActionResult {
-                execution,
-                action: *action,
-                attempt: *attempt,
-                result,
-            },
+            Input::Command { execution, command, .. } => turn::Input::Command(execution, command),
+            Input::Timer { execution, visit, place, round } => {
+                turn::Input::Timer { execution, visit: *visit, place, round: *round }
+            }
+            Input::ActionResult { execution, action, attempt, result } => {
+                turn::Input::ActionResult { execution, action: *action, attempt: *attempt, result }
+            }
             Input::Release { execution } => turn::Input::Release(execution),
             Input::Audiences => turn::Input::Audiences,
             Input::Link(_)
@@ -392,13 +365,7 @@ impl Responder {
     }
 
     fn to(to: Recipient) -> Responder {
-        Responder {
-            to: Some(to),
-            back: None,
-            observer: None,
-            operation: None,
-            share: None,
-        }
+        Responder { to: Some(to), back: None, observer: None, operation: None, share: None }
     }
 
     /// Replies on a channel that several requests share, with this request's number.
@@ -408,13 +375,7 @@ impl Responder {
 
     /// Discards the reply.
     pub fn none() -> Responder {
-        Responder {
-            to: None,
-            back: None,
-            observer: None,
-            operation: None,
-            share: None,
-        }
+        Responder { to: None, back: None, observer: None, operation: None, share: None }
     }
 
     /// Reroutes the request through `back`, instead of rejecting it, if the shard's owner changes.

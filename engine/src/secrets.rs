@@ -57,11 +57,7 @@ pub struct SecretReader {
 
 impl SecretReader {
     pub(crate) fn new(workspace: &str, stored: StoredSecrets, keys: KeySource) -> SecretReader {
-        SecretReader {
-            workspace: workspace.to_owned(),
-            stored,
-            keys,
-        }
+        SecretReader { workspace: workspace.to_owned(), stored, keys }
     }
 
     /// Reads the secret in `env`, or else in `file`. Returns `None` only if both are empty.
@@ -130,9 +126,7 @@ pub(crate) fn read_local(env: &str, file: &str) -> Result<Option<String>, String
     if file.is_empty() {
         return Ok(None);
     }
-    read_file(file.as_ref())
-        .map(Some)
-        .map_err(|error| format!("the secret's file {file}: {error}"))
+    read_file(file.as_ref()).map(Some).map_err(|error| format!("the secret's file {file}: {error}"))
 }
 
 /// Whether a path exists but is not a regular file. Callers avoid such paths, because opening a named pipe can block
@@ -159,10 +153,8 @@ pub fn key_problem(source: &KeySource, state: &CatalogState) -> Option<String> {
         Ok(keys) => keys,
         Err(why) => return Some(format!("it cannot use stored secrets: {why}")),
     };
-    let ids: Vec<String> = sealed
-        .filter(|sealed| !keys.has_key_of(sealed))
-        .map(key_id_of)
-        .collect();
+    let ids: Vec<String> =
+        sealed.filter(|sealed| !keys.has_key_of(sealed)).map(key_id_of).collect();
     let count = ids.len();
     let ids = Vec::from_iter(BTreeSet::from_iter(ids)).join(", ");
     (count > 0).then(|| {

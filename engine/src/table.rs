@@ -157,9 +157,7 @@ impl<'a> Reader<'a> {
         // Before feature level 10, traces included broadcast enrolments, which reports leave out.
         // Only history can distinguish them from other enrolments.
         let needs_history = |activity: u32| {
-            pass.types
-                .get((activity as usize).wrapping_sub(1))
-                .is_none_or(|kind| kind == ENROLLED)
+            pass.types.get((activity as usize).wrapping_sub(1)).is_none_or(|kind| kind == ENROLLED)
         };
         if self.with_history
             || traced.any(|(step, count)| needs_history(step.activity) || count >= WHOLE_TRACE)
@@ -228,8 +226,7 @@ impl<'a> Reader<'a> {
             self.columns.of_signal(signal, &mut self.values)?;
             if outline.is_traced && !enters_broadcast(bytes, signal)? {
                 let name = self.names.number(wire::field(signal, 3)?.text()?);
-                self.executions
-                    .mark_splits(outline.occurred, &mut self.values);
+                self.executions.mark_splits(outline.occurred, &mut self.values);
                 self.signals.add(name, outline.occurred, &self.values);
             }
         }
@@ -264,10 +261,7 @@ impl<'a> Reader<'a> {
 /// Whether a decision affects several executions of the same journey.
 fn repeats_journey(decision: &[u8]) -> Result<bool, Unreadable> {
     let mut journeys = Vec::new();
-    for part in wire::fields(decision)
-        .flatten()
-        .filter(|field| field.number == 9)
-    {
+    for part in wire::fields(decision).flatten().filter(|field| field.number == 9) {
         let journey = wire::field(part.bytes, 1)?.bytes;
         if journeys.contains(&journey) {
             return Ok(true);

@@ -47,11 +47,7 @@ pub fn fields(mut message: &[u8]) -> impl Iterator<Item = Result<Field<'_>, Unre
 pub fn field(message: &[u8], number: u32) -> Result<Field<'_>, Unreadable> {
     let mut all = fields(message);
     let found = all.find(|field| !matches!(field, Ok(field) if field.number != number));
-    found.unwrap_or(Ok(Field {
-        number,
-        value: 0,
-        bytes: &[],
-    }))
+    found.unwrap_or(Ok(Field { number, value: 0, bytes: &[] }))
 }
 
 /// Copies a message without some fields, so that decoding it costs less. Anything from the first
@@ -86,11 +82,7 @@ fn take_field<'a>(from: &mut &'a [u8]) -> Option<Field<'a>> {
         }
         _ => return None,
     };
-    Some(Field {
-        number: u32::try_from(key >> 3).ok()?,
-        value,
-        bytes,
-    })
+    Some(Field { number: u32::try_from(key >> 3).ok()?, value, bytes })
 }
 
 #[inline]
@@ -128,8 +120,5 @@ pub(crate) fn take_bytes<'a>(from: &mut &'a [u8]) -> Option<&'a [u8]> {
 
 #[cold]
 fn malformed(why: &str) -> Unreadable {
-    Unreadable {
-        what: "a stored message",
-        why: why.to_owned(),
-    }
+    Unreadable { what: "a stored message", why: why.to_owned() }
 }

@@ -41,9 +41,8 @@ fn lists(levels: usize) -> Value {
 }
 
 fn maps(levels: usize) -> Value {
-    (0..levels).fold(Value::Int(7), |inner, _| {
-        Value::Map(BTreeMap::from([("m".to_owned(), inner)]))
-    })
+    (0..levels)
+        .fold(Value::Int(7), |inner, _| Value::Map(BTreeMap::from([("m".to_owned(), inner)])))
 }
 
 fn at() -> Time {
@@ -105,12 +104,7 @@ fn make(journey: &Compiled, value: &Value) -> Made {
         evolve(&mut state, event);
     }
     events.extend(more);
-    Made {
-        customer,
-        change,
-        state,
-        events,
-    }
+    Made { customer, change, state, events }
 }
 
 impl Made {
@@ -124,12 +118,7 @@ impl Made {
             ..v1::Signal::default()
         });
         let decision = Decision {
-            id: DecisionId {
-                term: 1,
-                node: 1,
-                epoch: 1,
-                counter: 1,
-            },
+            id: DecisionId { term: 1, node: 1, epoch: 1, counter: 1 },
             previous: None,
             workspace: "default".to_owned(),
             customer: key(),

@@ -10,15 +10,8 @@ use std::path::Path;
 
 /// The most entries that an [`AddressList`] holds in memory.
 const ENTRIES: usize = 500_000;
-pub(super) const EMAIL_COLUMNS: [&str; 7] = [
-    "email",
-    "emails",
-    "emailaddress",
-    "emailaddresses",
-    "mail",
-    "recipient",
-    "contactemail",
-];
+pub(super) const EMAIL_COLUMNS: [&str; 7] =
+    ["email", "emails", "emailaddress", "emailaddresses", "mail", "recipient", "contactemail"];
 
 /// All entries of a file. [`SuppressionFile`] reads files of any size, and takes answers about consent columns.
 #[derive(Debug, Default)]
@@ -52,19 +45,12 @@ impl AddressList {
         column: &str,
         reason: SuppressionReason,
     ) -> Result<AddressList, String> {
-        collect(SuppressionFile::from_bytes(
-            bytes.into(),
-            &options(column, reason),
-        )?)
+        collect(SuppressionFile::from_bytes(bytes.into(), &options(column, reason))?)
     }
 }
 
 fn options(column: &str, reason: SuppressionReason) -> SuppressionOptions {
-    SuppressionOptions {
-        column: column.to_owned(),
-        reason,
-        ..SuppressionOptions::default()
-    }
+    SuppressionOptions { column: column.to_owned(), reason, ..SuppressionOptions::default() }
 }
 
 fn collect(mut file: SuppressionFile) -> Result<AddressList, String> {
@@ -75,15 +61,8 @@ fn collect(mut file: SuppressionFile) -> Result<AddressList, String> {
         ));
     }
     let mut notes = file.notes();
-    notes.extend(
-        all.rejected
-            .iter()
-            .map(|(line, why)| format!("line {line}: {why}")),
-    );
-    Ok(AddressList {
-        rows: all.entries,
-        notes,
-    })
+    notes.extend(all.rejected.iter().map(|(line, why)| format!("line {line}: {why}")));
+    Ok(AddressList { rows: all.entries, notes })
 }
 
 #[cfg(test)]
@@ -105,10 +84,7 @@ mod tests {
     #[test]
     fn a_list_is_read_however_it_was_saved() {
         let utf16 = |text: &str| {
-            format!("\u{feff}{text}")
-                .encode_utf16()
-                .flat_map(u16::to_le_bytes)
-                .collect::<Vec<u8>>()
+            format!("\u{feff}{text}").encode_utf16().flat_map(u16::to_le_bytes).collect::<Vec<u8>>()
         };
         for file in [
             b"ann@example.org\nbo@example.org".to_vec(),
@@ -135,11 +111,7 @@ mod tests {
         );
         let expected = vec![
             (3, "+15550100200".to_owned(), SuppressionReason::Complaint),
-            (
-                4,
-                "bo@example.org".to_owned(),
-                SuppressionReason::HardBounce,
-            ),
+            (4, "bo@example.org".to_owned(), SuppressionReason::HardBounce),
         ];
         assert_eq!(rows, Ok(expected));
     }
@@ -150,11 +122,7 @@ mod tests {
         assert!(read(two, "").unwrap_err().contains("--column"));
         assert_eq!(read(two, "Owner").unwrap()[0].1, "rep@example.com");
         assert!(read(two, "email").unwrap_err().contains("no column"));
-        assert!(
-            read("id,name\n1,Ann", "")
-                .unwrap_err()
-                .contains("no email address")
-        );
+        assert!(read("id,name\n1,Ann", "").unwrap_err().contains("no email address"));
         let unclosed = "email,name\nann@example.org,\"Ann\nbo@example.org,Bo\n";
         assert!(read(unclosed, "").unwrap_err().contains("line 2"));
         let wide = format!("email\nann@example.org{}", ",".repeat(100_000));

@@ -76,10 +76,7 @@ pub struct AudienceChannels {
 
 impl Default for AudienceChannels {
     fn default() -> AudienceChannels {
-        AudienceChannels {
-            email: true,
-            phone: true,
-        }
+        AudienceChannels { email: true, phone: true }
     }
 }
 
@@ -179,9 +176,7 @@ impl AudienceFile {
             profile.is_mostly_numbers() && !is_code(&snake_case(heading))
         });
         let mut marks = amounts.filter_map(|(profile, _)| profile.decimal_comma);
-        let decimal_comma = marks
-            .next()
-            .filter(|first| marks.all(|mark| mark == *first));
+        let decimal_comma = marks.next().filter(|first| marks.all(|mark| mark == *first));
         let channels = &mut options.channels;
         // Check consent even if the journey sends no messages, because it may pass people to a journey that does.
         if !channels.email && !channels.phone {
@@ -189,14 +184,7 @@ impl AudienceFile {
             channels.phone =
                 !consent.has_column_for(Channel::Email) && !consent.has_column_for(Channel::All);
         }
-        Ok(AudienceFile {
-            table,
-            rows,
-            profiles,
-            decimal_comma,
-            consent,
-            options,
-        })
+        Ok(AudienceFile { table, rows, profiles, decimal_comma, consent, options })
     }
 
     /// The columns that are read as consent, with any questions about them.
@@ -239,9 +227,7 @@ impl AudienceFile {
         let mut notes = self.table.notes();
         notes.extend(self.consent.notes());
         notes.extend(
-            self.consent
-                .phone_note()
-                .filter(|_| self.options.purpose != ListPurpose::Unspecified),
+            self.consent.phone_note().filter(|_| self.options.purpose != ListPurpose::Unspecified),
         );
         if self.options.purpose == ListPurpose::Import
             && self.consent.has_column_for(Channel::Phone)
@@ -275,13 +261,9 @@ impl AudienceFile {
                 ));
             }
         }
-        let attributes = columns
-            .iter()
-            .filter(|c| c.role() == ColumnRole::Attribute)
-            .count();
-        let unused = columns
-            .iter()
-            .filter(|c| c.role() == ColumnRole::Unspecified && !c.samples.is_empty());
+        let attributes = columns.iter().filter(|c| c.role() == ColumnRole::Attribute).count();
+        let unused =
+            columns.iter().filter(|c| c.role() == ColumnRole::Unspecified && !c.samples.is_empty());
         let unused = Vec::from_iter(unused.map(|column| column.heading.clone()));
         if attributes >= propose::attribute_limit(self) && !unused.is_empty() {
             notes.push(format!(
@@ -345,10 +327,7 @@ impl AudienceFile {
 
     /// Whether a column's decimals follow a comma, if the user, its values or the file's other numbers settle that.
     fn decimal_comma(&self, column: usize) -> Option<bool> {
-        self.options
-            .decimal_comma
-            .or(self.profiles[column].decimal_comma)
-            .or(self.decimal_comma)
+        self.options.decimal_comma.or(self.profiles[column].decimal_comma).or(self.decimal_comma)
     }
 }
 

@@ -70,13 +70,7 @@ impl Header {
 
     /// Whether the export has every row of its period, so that its chains have no gaps.
     pub fn is_unfiltered(&self) -> bool {
-        let filters = [
-            &self.actor,
-            &self.operation,
-            &self.object,
-            &self.outcome,
-            &self.customer,
-        ];
+        let filters = [&self.actor, &self.operation, &self.object, &self.outcome, &self.customer];
         self.workspace == "*" && filters.iter().all(|filter| filter.is_empty())
     }
 }
@@ -223,11 +217,7 @@ pub fn verify(mut file: impl BufRead, mut visit: impl FnMut(AuditRow)) -> Result
             }
             (Line::Header(header), None) => {
                 let (rows, chains) = (0, BTreeMap::new());
-                verified = Some(Verified {
-                    header,
-                    rows,
-                    chains,
-                });
+                verified = Some(Verified { header, rows, chains });
             }
             (Line::Row(row), Some(verified)) => {
                 let row = AuditRow::from(*row);
@@ -237,9 +227,7 @@ pub fn verify(mut file: impl BufRead, mut visit: impl FnMut(AuditRow)) -> Result
             (Line::Trailer { rows, sha256 }, Some(verified)) => {
                 if rows != verified.rows {
                     let found = verified.rows;
-                    return Err(format!(
-                        "the file has {found} rows, but {rows} were exported"
-                    ));
+                    return Err(format!("the file has {found} rows, but {rows} were exported"));
                 }
                 if sha256 != hex::encode(digest.finalize()) {
                     return Err(
@@ -276,10 +264,7 @@ impl Verified {
                     ));
                 }
                 2.. if self.header.is_unfiltered() => {
-                    return Err(format!(
-                        "{} is missing",
-                        row_name(row.shard, chain.last + 1)
-                    ));
+                    return Err(format!("{} is missing", row_name(row.shard, chain.last + 1)));
                 }
                 _ => {}
             }

@@ -27,15 +27,9 @@ pub(super) fn check_width(
         "; check for a stray quote: inside a value, a quote must be doubled, or escaped as set with --escape"
             .to_owned()
     } else {
-        format!(
-            "; a value that contains {} must be quoted",
-            separator_name(separator)
-        )
+        format!("; a value that contains {} must be quoted", separator_name(separator))
     };
-    Err(format!(
-        "the row has {} columns, expected {width} as in the header{hint}",
-        record.len()
-    ))
+    Err(format!("the row has {} columns, expected {width} as in the header{hint}", record.len()))
 }
 
 /// The text of a cell, trimmed and with accents composed.
@@ -56,15 +50,13 @@ pub(super) fn text(cell: &[u8]) -> Result<Cow<'_, str>, &'static str> {
     // ="007" stops a spreadsheet from reading a number, and ="=1+1" from running a formula.
     let inner = trimmed.strip_prefix("=\"");
     let inner = inner.and_then(|text| text.strip_suffix('"'));
-    Ok(
-        match inner.filter(|inner| !inner.replace("\"\"", "").contains('"')) {
-            Some(inner) if inner.contains('"') => {
-                Cow::Owned(composed(inner.trim()).replace("\"\"", "\""))
-            }
-            Some(inner) => composed(inner.trim()),
-            None => composed(trimmed),
-        },
-    )
+    Ok(match inner.filter(|inner| !inner.replace("\"\"", "").contains('"')) {
+        Some(inner) if inner.contains('"') => {
+            Cow::Owned(composed(inner.trim()).replace("\"\"", "\""))
+        }
+        Some(inner) => composed(inner.trim()),
+        None => composed(trimmed),
+    })
 }
 
 /// The marker that replaces a workbook formula with no saved result.

@@ -47,9 +47,7 @@ impl EventRows {
         self.number += u64::from(more);
         if more && self.mapping.source.is_some() && self.first.is_none() {
             let event: Option<Value> = serde_json::from_slice(self.events.text()).ok();
-            let source = event
-                .as_ref()
-                .and_then(|event| event.get("source")?.as_str());
+            let source = event.as_ref().and_then(|event| event.get("source")?.as_str());
             self.first = source.map(str::to_owned);
         }
         Ok(more)
@@ -59,11 +57,7 @@ impl EventRows {
         if !self.skip_row()? {
             return Ok(None);
         }
-        Ok(Some(Row {
-            number: self.number,
-            line: self.events.line(),
-            signal: self.signal(),
-        }))
+        Ok(Some(Row { number: self.number, line: self.events.line(), signal: self.signal() }))
     }
 
     /// Returns the event's signal ID. CloudEvents IDs are unique only within a source, so if the mapping overrides the
@@ -163,9 +157,7 @@ pub(super) fn check_mapping(mapping: &Mapping) -> Result<(), String> {
         ("escape", mapping.escape.is_some()),
     ] {
         if set {
-            return Err(format!(
-                "--{key} applies only to csv; a CloudEvent has its own"
-            ));
+            return Err(format!("--{key} applies only to csv; a CloudEvent has its own"));
         }
     }
     Ok(())
@@ -177,15 +169,11 @@ const ATTRIBUTES: &str = "customerattributes";
 /// Accepts an object, or its JSON text, because CloudEvents libraries allow only scalar extension attributes.
 fn customer_attributes(value: &Value) -> Result<String, RowError> {
     let parsed = value.as_str().map(|text| json::parse(text.as_bytes()));
-    match parsed
-        .as_ref()
-        .map_or(Some(value), |parsed| parsed.as_ref().ok())
-    {
+    match parsed.as_ref().map_or(Some(value), |parsed| parsed.as_ref().ok()) {
         Some(object @ Value::Object(_)) => Ok(object.to_string()),
-        _ => Err(RowError::new(
-            ATTRIBUTES,
-            "expected a JSON object, or a string that contains one",
-        )),
+        _ => {
+            Err(RowError::new(ATTRIBUTES, "expected a JSON object, or a string that contains one"))
+        }
     }
 }
 
@@ -227,12 +215,12 @@ fn unpack(event: &mut Map<String, Value>) -> Result<(), RowError> {
     let wrong = |message: String| Err(RowError::new("datacontenttype", message));
     match event.get("data") {
         // Many HTTP clients send text/plain by default. Read as text, the fields would be hidden from journeys.
-        Some(Value::String(text)) if is_text && is_json_object(text) => wrong(format!(
-            "it is {media:?}, but the data is a JSON object; use application/json"
-        )),
-        Some(_) if !is_text && !is_json_media_type(&media) => wrong(format!(
-            "{media:?} is not supported; expected application/json or a text type"
-        )),
+        Some(Value::String(text)) if is_text && is_json_object(text) => {
+            wrong(format!("it is {media:?}, but the data is a JSON object; use application/json"))
+        }
+        Some(_) if !is_text && !is_json_media_type(&media) => {
+            wrong(format!("{media:?} is not supported; expected application/json or a text type"))
+        }
         _ => Ok(()),
     }
 }
@@ -255,10 +243,9 @@ fn text<'a>(event: &'a Map<String, Value>, key: &str) -> Result<&'a str, RowErro
     match event.get(key) {
         Some(Value::String(text)) if !text.trim().is_empty() => Ok(text.trim()),
         Some(Value::String(_)) => Err(RowError::new(key, "it is empty, expected a string")),
-        Some(other) => Err(RowError::new(
-            key,
-            format!("it is {}, expected a string", kind_of(other)),
-        )),
+        Some(other) => {
+            Err(RowError::new(key, format!("it is {}, expected a string", kind_of(other))))
+        }
         None => Err(RowError::new(key, "it is missing")),
     }
 }
@@ -275,10 +262,9 @@ fn at_path(event: &Map<String, Value>, path: &str) -> Result<String, RowError> {
     match value_at(event, path) {
         Some(Value::String(text)) if !text.is_empty() => Ok(text.clone()),
         Some(Value::Number(number)) => Ok(number.to_string()),
-        Some(other) => Err(RowError::new(
-            path,
-            format!("it is {}, expected a string", describe(other)),
-        )),
+        Some(other) => {
+            Err(RowError::new(path, format!("it is {}, expected a string", describe(other))))
+        }
         None => Err(RowError::new(path, "it is missing")),
     }
 }

@@ -67,11 +67,7 @@ impl ConsentReader {
                 heading => Column::new(heading, role, file, answers),
             }
         });
-        ConsentReader {
-            file,
-            answers: answers.clone(),
-            columns: columns.collect(),
-        }
+        ConsentReader { file, answers: answers.clone(), columns: columns.collect() }
     }
 
     pub fn observe<'a>(&mut self, line: u64, cell: impl Fn(usize) -> &'a str) {
@@ -103,10 +99,8 @@ impl ConsentReader {
 
     /// Asks about the SMS columns of a file that has no phone numbers to suppress.
     pub fn ask_about_phones(&mut self) {
-        for column in self
-            .columns
-            .iter_mut()
-            .filter(|c| c.channel == Channel::Phone && c.reading.is_some())
+        for column in
+            self.columns.iter_mut().filter(|c| c.channel == Channel::Phone && c.reading.is_some())
         {
             column.doubt = Some(
                 "it is about phone messages and the file has no column of phone numbers".to_owned(),
@@ -131,11 +125,7 @@ impl ConsentReader {
             }
             _ => refuses_anyone || !(has_reasons || column.has(&[Word::Date])),
         };
-        if self
-            .columns
-            .iter()
-            .any(|column| column.can_permit() && is_convincing(column))
-        {
+        if self.columns.iter().any(|column| column.can_permit() && is_convincing(column)) {
             return;
         }
         for column in &mut self.columns {
@@ -151,9 +141,7 @@ impl ConsentReader {
 
     /// Whether any consent column is about exactly this channel.
     pub fn has_column_for(&self, channel: Channel) -> bool {
-        self.columns
-            .iter()
-            .any(|column| column.reading.is_some() && column.channel == channel)
+        self.columns.iter().any(|column| column.reading.is_some() && column.channel == channel)
     }
 
     /// Warns if several columns are about phone messages, because a number is suppressed for all of them at once.
@@ -200,16 +188,13 @@ impl ConsentReader {
 
     /// Fails if there is an open question, or an answer that fits no column.
     pub fn check(&self) -> Result<(), String> {
-        self.answers
-            .check_names(self.columns.iter().map(|column| column.name.as_str()))?;
+        self.answers.check_names(self.columns.iter().map(|column| column.name.as_str()))?;
         self.check_questions()
     }
 
     fn check_questions(&self) -> Result<(), String> {
         let open = Vec::from_iter(
-            self.columns
-                .iter()
-                .filter_map(|column| Some((column, column.question()?))),
+            self.columns.iter().filter_map(|column| Some((column, column.question()?))),
         );
         let Some((first, _)) = open.first() else {
             return Ok(());
@@ -232,11 +217,7 @@ impl ConsentReader {
         }
         match (first.reading, &first.doubt) {
             (reading, _) if first.needs_confirmation => {
-                let way = if matches!(reading, Some(Kind::OptOut(_))) {
-                    "out"
-                } else {
-                    "in"
-                };
+                let way = if matches!(reading, Some(Kind::OptOut(_))) { "out" } else { "in" };
                 ways.push(format!(
                     "{} to list only those whom it rules out",
                     column(&format!("{sms}opt-{way}"))
@@ -274,20 +255,12 @@ impl ConsentReader {
     }
 
     pub fn verdict<'a>(&self, cell: impl Fn(usize) -> &'a str) -> Verdict {
-        let read = self
-            .columns
-            .iter()
-            .enumerate()
-            .filter(|(_, column)| column.reading.is_some());
+        let read = self.columns.iter().enumerate().filter(|(_, column)| column.reading.is_some());
         let findings = read.filter_map(|(index, column)| {
             // A value that cannot be read is never permission.
             let fallback = (!column.is_validated).then_some(Statement::Pending);
             let statement = column.read(cell(index)).or(fallback)?;
-            let finding = Finding {
-                column: index,
-                channel: column.channel,
-                statement,
-            };
+            let finding = Finding { column: index, channel: column.channel, statement };
             (statement != Statement::Nothing).then_some(finding)
         });
         Verdict(findings.collect())
@@ -296,10 +269,7 @@ impl ConsentReader {
 
 /// An answer as it is typed in a shell.
 fn flag(answer: &str) -> String {
-    format!(
-        "--consent '{}'",
-        answer.replace(char::is_control, " ").replace('\'', r"'\''")
-    )
+    format!("--consent '{}'", answer.replace(char::is_control, " ").replace('\'', r"'\''"))
 }
 
 impl Verdict {
@@ -323,20 +293,19 @@ impl Verdict {
 
     /// The cells that forbid messages on a channel. A refusal outweighs consent in any other column.
     pub fn refusals(&self, channel: Channel) -> impl Iterator<Item = &Finding> {
-        self.about(channel)
-            .filter(move |finding| match finding.statement {
-                Statement::Nothing | Statement::Consent | Statement::NoRefusal => false,
-                Statement::Unanswered => {
-                    !self.consents_to(channel) && !self.consents_to(finding.channel)
-                }
-                // Next to an SMS column, a column such as "Accepts Marketing" is about email.
-                Statement::NoConsent | Statement::Pending => {
-                    !(channel == Channel::Phone
-                        && finding.channel == Channel::All
-                        && self.consents_to(channel))
-                }
-                Statement::Flagged(_) | Statement::Named(_) => true,
-            })
+        self.about(channel).filter(move |finding| match finding.statement {
+            Statement::Nothing | Statement::Consent | Statement::NoRefusal => false,
+            Statement::Unanswered => {
+                !self.consents_to(channel) && !self.consents_to(finding.channel)
+            }
+            // Next to an SMS column, a column such as "Accepts Marketing" is about email.
+            Statement::NoConsent | Statement::Pending => {
+                !(channel == Channel::Phone
+                    && finding.channel == Channel::All
+                    && self.consents_to(channel))
+            }
+            Statement::Flagged(_) | Statement::Named(_) => true,
+        })
     }
 }
 

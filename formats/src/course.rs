@@ -38,10 +38,7 @@ fn hash(name: &str, value: &str) -> u64 {
 impl Course {
     /// Starts a scan. With `people`, rows whose identifiers are linked count as one customer's.
     pub fn of(people: Option<Arc<People>>) -> Course {
-        Course {
-            people,
-            ..Course::default()
-        }
+        Course { people, ..Course::default() }
     }
 
     pub fn see(&mut self, signal: &Signal) {
@@ -78,8 +75,7 @@ impl Course {
             Entry::Occupied(entry) => entry.into_mut(),
         };
         if last.key != key {
-            self.alike
-                .get_or_insert_with(|| Identifier::new(name, value));
+            self.alike.get_or_insert_with(|| Identifier::new(name, value));
             *last = Last { time, key };
             return None;
         }
@@ -128,16 +124,10 @@ mod tests {
             course.note()
         };
         assert_eq!(note(&[("id", "ann"), ("id", "ann"), ("id", "bo")]), None);
-        assert_eq!(
-            note(&[("email", "Ann@x.org"), ("email", "ann@x.org")]),
-            None
-        );
+        assert_eq!(note(&[("email", "Ann@x.org"), ("email", "ann@x.org")]), None);
         for other in ["Ann", "ann.", "ａｎｎ"] {
             let note = note(&[("id", "ann"), ("id", other)]).unwrap_or_default();
-            assert!(
-                note.starts_with(&format!("the customer id={other} also appears")),
-                "{note}"
-            );
+            assert!(note.starts_with(&format!("the customer id={other} also appears")), "{note}");
         }
     }
 }

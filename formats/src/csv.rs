@@ -48,12 +48,7 @@ pub(super) struct CsvRows {
 impl CsvRows {
     /// Finds the header and prepares to read the rows. `name` is the file's name.
     pub fn new(opened: Opened, mapping: &ReadSettings, name: &str) -> Result<CsvRows, OpenError> {
-        let Opened {
-            reader,
-            notes,
-            contents,
-            ..
-        } = opened;
+        let Opened { reader, notes, contents, .. } = opened;
         let mut mapping = mapping.clone();
         if contents.is_table {
             (mapping.separator, mapping.escape) = (Some(b','), None);
@@ -69,11 +64,7 @@ impl CsvRows {
         let mut header = Header::find(&mut preamble, &mapping)?;
         take_id_forms(&mut mapping, &header.columns.names);
         if let Some(forms) = contents.forms.get() {
-            let fields = header
-                .columns
-                .data
-                .iter_mut()
-                .chain(&mut header.columns.attributes);
+            let fields = header.columns.data.iter_mut().chain(&mut header.columns.attributes);
             for field in fields.filter(|field| !field.is_typed) {
                 field.form = forms.get(field.column).copied().unwrap_or(Form::Text);
             }
@@ -92,11 +83,7 @@ impl CsvRows {
             }
         };
         if header.columns.respelled {
-            let keys = header
-                .columns
-                .data
-                .iter()
-                .map(|field| field.key.trim_matches([':', '"']));
+            let keys = header.columns.data.iter().map(|field| field.key.trim_matches([':', '"']));
             notes.add(&format!(
                 "some column names differ from the mapping in spelling or case; the data uses the mapping's spelling: {}",
                 keys.collect::<Vec<_>>().join(", ")
@@ -144,27 +131,17 @@ impl CsvRows {
             };
             if let Some(ids) = self.ids.as_mut().filter(|_| self.columns.stages.is_empty()) {
                 // Leave unnamed columns out of the ID. They usually hold row numbers, which differ between exports.
-                let names = self
-                    .columns
-                    .names
-                    .iter()
-                    .map(Some)
-                    .chain(std::iter::repeat(None));
+                let names = self.columns.names.iter().map(Some).chain(std::iter::repeat(None));
                 let is_error =
                     |cell| self.is_workbook && str::from_utf8(cell).is_ok_and(cells::is_error);
                 let cells =
-                    self.rows
-                        .record
-                        .iter()
-                        .enumerate()
-                        .map(|(column, cell)| match &whole {
-                            Some(whole) if column == key => whole.as_bytes(),
-                            _ if is_error(cell) => &[],
-                            _ => cell,
-                        });
-                let named = cells
-                    .zip(names)
-                    .filter(|(_, name)| name.is_none_or(|name| !name.is_empty()));
+                    self.rows.record.iter().enumerate().map(|(column, cell)| match &whole {
+                        Some(whole) if column == key => whole.as_bytes(),
+                        _ if is_error(cell) => &[],
+                        _ => cell,
+                    });
+                let named =
+                    cells.zip(names).filter(|(_, name)| name.is_none_or(|name| !name.is_empty()));
                 self.id = ids.next(named.map(|(cell, _)| cell));
             }
         }
@@ -178,11 +155,7 @@ impl CsvRows {
 
     /// Whether a field of the data holds times.
     pub fn is_time_field(&self, name: &str) -> bool {
-        let mut times = self
-            .columns
-            .data
-            .iter()
-            .filter(|field| field.form == Form::Time);
+        let mut times = self.columns.data.iter().filter(|field| field.form == Form::Time);
         times.any(|field| field.key.strip_suffix(':') == Some(values::quoted(name).as_str()))
     }
 
@@ -190,11 +163,7 @@ impl CsvRows {
         loop {
             if let Some(signal) = self.events.pop_front() {
                 self.event_number += 1;
-                return Ok(Some(Row {
-                    number: self.event_number,
-                    line: self.line(),
-                    signal,
-                }));
+                return Ok(Some(Row { number: self.event_number, line: self.line(), signal }));
             }
             if !self.advance()? {
                 return Ok(None);
@@ -207,15 +176,9 @@ impl CsvRows {
             if self.columns.stages.is_empty() {
                 let signal = self.signal().map(|signal| mark.apply(signal));
                 self.see_order(signal.as_ref().ok());
-                return Ok(Some(Row {
-                    number: self.number,
-                    line: self.line(),
-                    signal,
-                }));
+                return Ok(Some(Row { number: self.number, line: self.line(), signal }));
             }
-            let events = self
-                .stage_events(mark)
-                .unwrap_or_else(|error| vec![Err(error)]);
+            let events = self.stage_events(mark).unwrap_or_else(|error| vec![Err(error)]);
             self.see_order(events.iter().flatten().next());
             self.events = events.into();
             if self.events.is_empty() {
@@ -236,15 +199,10 @@ impl CsvRows {
         let cells = Vec::from_iter(
             (0..names.len()).map(|column| self.cell(column).unwrap_or_else(|_| lossy(column))),
         );
-        let named = names
-            .iter()
-            .zip(&cells)
-            .map(|(name, text)| (name.as_str(), &**text));
+        let named = names.iter().zip(&cells).map(|(name, text)| (name.as_str(), &**text));
         consent.read(&self.mapping, self.line(), named, || v1::Signal {
             id: match self.columns.id {
-                Some(column) => self
-                    .name(column)
-                    .unwrap_or_else(|_| cells[column].to_string()),
+                Some(column) => self.name(column).unwrap_or_else(|_| cells[column].to_string()),
                 None => self.id.clone(),
             },
             source: self.mapping.source.as_deref().unwrap_or(SOURCE).to_owned(),
@@ -271,9 +229,7 @@ impl CsvRows {
         if let Some(column) = self.columns.time_of_day {
             text = Cow::Owned(format!("{text} {}", self.filled(column)?));
         }
-        self.mapping
-            .time(&self.columns.names[column], &text)
-            .map(Some)
+        self.mapping.time(&self.columns.names[column], &text).map(Some)
     }
 
     fn line(&self) -> u64 {
@@ -281,22 +237,14 @@ impl CsvRows {
     }
 
     fn check_width(&self) -> Result<(), RowError> {
-        cells::check_width(
-            &self.rows.record,
-            self.columns.names.len(),
-            self.rows.separator,
-        )
-        .map_err(|why| RowError::new("", why))
+        cells::check_width(&self.rows.record, self.columns.names.len(), self.rows.separator)
+            .map_err(|why| RowError::new("", why))
     }
 
     /// An event for each stage column that has a date, in time order and then in the order of the stages.
     fn stage_events(&mut self, mark: Mark) -> Result<Vec<Result<Signal, RowError>>, RowError> {
         self.check_width()?;
-        let row_id = self
-            .columns
-            .id
-            .map(|column| self.name(column))
-            .transpose()?;
+        let row_id = self.columns.id.map(|column| self.name(column)).transpose()?;
         let common = mark.apply(self.complete(Signal::with_id("", ""))?);
         let mut events = Vec::new();
         for stage in &self.columns.stages {
@@ -312,12 +260,8 @@ impl CsvRows {
                 let id = match (&row_id, &mut self.ids) {
                     (Some(id), _) => names::signal_id(format!("{id}-{}", names::hash(&event))),
                     (None, Some(ids)) => {
-                        let customer = common
-                            .wire
-                            .identifiers
-                            .iter()
-                            .take(1)
-                            .map(|i| i.value.as_bytes());
+                        let customer =
+                            common.wire.identifiers.iter().take(1).map(|i| i.value.as_bytes());
                         ids.next(customer.chain([event.as_bytes()]))
                     }
                     (None, None) => String::new(),
@@ -386,11 +330,7 @@ impl CsvRows {
     fn cell(&self, column: usize) -> Result<Cow<'_, str>, RowError> {
         let text = cells::text(self.rows.record.get(column).unwrap_or_default())
             .map_err(|why| RowError::new(&self.columns.names[column], why))?;
-        Ok(if self.mapping.is_missing(&text) {
-            Cow::Borrowed("")
-        } else {
-            text
-        })
+        Ok(if self.mapping.is_missing(&text) { Cow::Borrowed("") } else { text })
     }
 
     /// The text of a cell that holds an ID or an identifier.
@@ -398,9 +338,9 @@ impl CsvRows {
         let text = self.filled(column)?;
         let heading = &self.columns.names[column];
         match self.columns.ids.iter().find(|id| id.index == column) {
-            Some(id) => id
-                .read(&text, heading, &self.notes)
-                .map_err(|why| RowError::new(heading, why)),
+            Some(id) => {
+                id.read(&text, heading, &self.notes).map_err(|why| RowError::new(heading, why))
+            }
             None => Ok(text.into_owned()),
         }
     }
@@ -427,12 +367,8 @@ impl CsvRows {
             }
             if self.columns.nameless > 1 && self.columns.names[field.column].is_empty() {
                 // pandas writes its index to the left of the table, without a name.
-                if self.columns.names[..field.column]
-                    .iter()
-                    .all(String::is_empty)
-                {
-                    self.notes
-                        .add("unnamed columns to the left of the table were skipped");
+                if self.columns.names[..field.column].iter().all(String::is_empty) {
+                    self.notes.add("unnamed columns to the left of the table were skipped");
                     continue;
                 }
                 return Err(RowError::new(

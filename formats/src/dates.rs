@@ -22,15 +22,8 @@ const MONTHS: [&str; 12] = [
     "november",
     "december",
 ];
-const WEEKDAYS: [&str; 7] = [
-    "monday",
-    "tuesday",
-    "wednesday",
-    "thursday",
-    "friday",
-    "saturday",
-    "sunday",
-];
+const WEEKDAYS: [&str; 7] =
+    ["monday", "tuesday", "wednesday", "thursday", "friday", "saturday", "sunday"];
 
 /// A time normalised to ISO 8601.
 #[derive(Debug, PartialEq, Eq)]
@@ -44,10 +37,7 @@ pub(super) struct Usual {
 /// Normalises a time to ISO 8601. Returns `None` if the text does not look like a time, and an error if it is ambiguous.
 pub(super) fn usual(text: &str, order: Option<DateOrder>) -> Result<Option<Usual>, String> {
     // .NET writes times in JSON as `/Date(1772703000250)/`.
-    let text = text
-        .strip_prefix("/Date(")
-        .and_then(|text| text.strip_suffix(")/"))
-        .unwrap_or(text);
+    let text = text.strip_prefix("/Date(").and_then(|text| text.strip_suffix(")/")).unwrap_or(text);
     if text.starts_with(|c: char| c.is_ascii_digit()) {
         if let Some(time) = unix(text) {
             let text = time.to_string();
@@ -73,10 +63,7 @@ pub(super) fn usual(text: &str, order: Option<DateOrder>) -> Result<Option<Usual
         }
     }
     let text = parts.written(order)?;
-    Ok(text.map(|text| Usual {
-        text,
-        zone: parts.zone,
-    }))
+    Ok(text.map(|text| Usual { text, zone: parts.zone }))
 }
 
 /// Parses a Unix timestamp in seconds or smaller units. Numbers with this many digits cannot be anything else.
@@ -90,11 +77,7 @@ fn unix(text: &str) -> Option<Timestamp> {
     let number: i128 = whole.parse().ok()?;
     let nanos = match whole.len() {
         10 => {
-            let fraction: String = fraction
-                .chars()
-                .chain("000000000".chars())
-                .take(9)
-                .collect();
+            let fraction: String = fraction.chars().chain("000000000".chars()).take(9).collect();
             number * 1_000_000_000 + fraction.parse::<i128>().ok()?
         }
         13 => number * 1_000_000,
@@ -113,10 +96,7 @@ fn compact(text: &str) -> Option<String> {
         return None;
     }
     let usual = format!("{}T{}", &text[..8], &text[8..]);
-    usual
-        .parse::<jiff::civil::DateTime>()
-        .ok()
-        .map(|local| local.to_string())
+    usual.parse::<jiff::civil::DateTime>().ok().map(|local| local.to_string())
 }
 
 /// The components of a date and time that have been parsed so far.
@@ -154,10 +134,7 @@ impl Parts {
         }
         if digits {
             // A `T` may join the date and time, as in `05/03/2026T09:30`.
-            return match small
-                .split_once('t')
-                .filter(|(_, clock)| clock.contains(':'))
-            {
+            return match small.split_once('t').filter(|(_, clock)| clock.contains(':')) {
                 Some((date, clock)) => self.date(date) && self.clock(clock),
                 None => self.date(&small),
             };
@@ -206,11 +183,7 @@ impl Parts {
             .find(|c: char| !c.is_ascii_digit() && !matches!(c, ':' | '.'))
             .unwrap_or(word.len());
         let (clock, rest) = word.split_at(end);
-        let clock = if clock.contains(':') {
-            clock.to_owned()
-        } else {
-            clock.replace('.', ":")
-        };
+        let clock = if clock.contains(':') { clock.to_owned() } else { clock.replace('.', ":") };
         if self.clock.is_some() || !clock.contains(':') {
             return false;
         }
@@ -304,8 +277,6 @@ impl Parts {
 /// The 1-based position of the name that `word` spells or abbreviates to at least three letters.
 fn name(word: &str, names: &[&str]) -> Option<u16> {
     let word = word.trim_end_matches('.');
-    let at = names
-        .iter()
-        .position(|name| word.len() >= 3 && name.starts_with(word))?;
+    let at = names.iter().position(|name| word.len() >= 3 && name.starts_with(word))?;
     u16::try_from(at + 1).ok()
 }

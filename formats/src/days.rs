@@ -28,34 +28,23 @@ const BIRTH_WORDS: [&str; 8] = ["birth", "born", "dob", "bday", "geburt", "geboo
 const DATE_WORDS: [&str; 9] = ["at", "on", "date", "datum", "timestamp", "since", "until", "expires", "anniversary"];
 
 fn names_birth(heading: &str) -> bool {
-    snake_case(heading)
-        .split('_')
-        .any(|word| BIRTH_WORDS.iter().any(|stem| word.starts_with(stem)))
+    snake_case(heading).split('_').any(|word| BIRTH_WORDS.iter().any(|stem| word.starts_with(stem)))
 }
 
 pub(crate) fn names_date(heading: &str) -> bool {
     names_birth(heading)
-        || snake_case(heading)
-            .rsplit('_')
-            .next()
-            .is_some_and(|word| DATE_WORDS.contains(&word))
+        || snake_case(heading).rsplit('_').next().is_some_and(|word| DATE_WORDS.contains(&word))
 }
 
 /// Splits `03/15` or `15.3.1990` into its first two numbers, the mark between them, and the rest.
 fn leading_numbers(text: &str) -> Option<(u8, u8, char, &str)> {
     fn number(text: &str) -> Option<(u8, &str)> {
         let digits = text.bytes().take(3).take_while(u8::is_ascii_digit).count();
-        let number = text[..digits]
-            .parse()
-            .ok()
-            .filter(|n| digits < 3 && (1..=31).contains(n))?;
+        let number = text[..digits].parse().ok().filter(|n| digits < 3 && (1..=31).contains(n))?;
         Some((number, &text[digits..]))
     }
     let (first, rest) = number(text)?;
-    let mark = rest
-        .chars()
-        .next()
-        .filter(|c| matches!(c, '/' | '.' | '-'))?;
+    let mark = rest.chars().next().filter(|c| matches!(c, '/' | '.' | '-'))?;
     let (second, rest) = number(rest[1..].trim_start())?;
     Some((first, second, mark, rest))
 }
@@ -77,9 +66,7 @@ pub(crate) fn read(mapping: &Mapping, heading: &str, text: &str) -> Result<Optio
     let explain = |why: &str| format!("{} {why}", shortened(text));
     let invalid = || explain("is not a valid date");
     let usual = |text: &str| {
-        dates::usual(text, mapping.date_order)
-            .map_err(|why| explain(&why))?
-            .ok_or_else(invalid)
+        dates::usual(text, mapping.date_order).map_err(|why| explain(&why))?.ok_or_else(invalid)
     };
     if let Some((first, second, mark, "" | ".")) = leading_numbers(text) {
         let day = usual(&format!("{first}{mark}{second}{mark}{LEAP_YEAR}"))?.text;
@@ -106,11 +93,7 @@ pub(crate) fn read(mapping: &Mapping, heading: &str, text: &str) -> Result<Optio
         && day > TimeZone::UTC.to_datetime(Timestamp::now()).date()
         && names_birth(heading)
     {
-        day = day
-            .with()
-            .year(day.year() - 100)
-            .build()
-            .map_err(|_| invalid())?;
+        day = day.with().year(day.year() - 100).build().map_err(|_| invalid())?;
     }
     Ok(match time {
         // Keep the offset: a journey that starts on this date uses the day as written, which converting to UTC could change.
@@ -119,12 +102,7 @@ pub(crate) fn read(mapping: &Mapping, heading: &str, text: &str) -> Result<Optio
         Some(time) if mapping.zone.is_none() && !has_zone => {
             Some(DateTime::from_parts(day, time).to_string())
         }
-        Some(_) => Some(
-            mapping
-                .time("", text)
-                .map_err(|error| error.message)?
-                .to_string(),
-        ),
+        Some(_) => Some(mapping.time("", text).map_err(|error| error.message)?.to_string()),
     })
 }
 
@@ -145,10 +123,7 @@ pub(crate) fn looks_like_date(heading: &str, text: &str) -> bool {
         return false;
     }
     let is_date = [DateOrder::Day, DateOrder::Month].into_iter().any(|order| {
-        let mapping = Mapping {
-            date_order: Some(order),
-            ..Mapping::default()
-        };
+        let mapping = Mapping { date_order: Some(order), ..Mapping::default() };
         text != "0" && read(&mapping, "", text).is_ok()
     });
     // 1.2.30 may be a version, and 10-11-12 a bank's sort code.
@@ -195,9 +170,9 @@ impl Orders {
     /// The order, or why the user has to choose it.
     pub fn order(&self) -> Result<DateOrder, String> {
         match (&self.day, &self.month, &self.either) {
-            (Some(day), Some(month), _) => Err(format!(
-                "{day} starts with the day, but {month} with the month"
-            )),
+            (Some(day), Some(month), _) => {
+                Err(format!("{day} starts with the day, but {month} with the month"))
+            }
             (None, None, Some(either)) => {
                 Err(format!("{either} could start with the day or the month"))
             }
@@ -216,15 +191,10 @@ pub(crate) struct TextDates {
 
 impl TextDates {
     pub fn new(columns: &[String]) -> TextDates {
-        let untyped = columns.iter().filter(|name| {
-            !crate::header::FORMS
-                .iter()
-                .any(|(ending, _)| name.ends_with(ending))
-        });
-        TextDates {
-            columns: untyped.cloned().collect(),
-            rows: 0,
-        }
+        let untyped = columns
+            .iter()
+            .filter(|name| !crate::header::FORMS.iter().any(|(ending, _)| name.ends_with(ending)));
+        TextDates { columns: untyped.cloned().collect(), rows: 0 }
     }
 
     pub fn see(&mut self, attributes: &[u8], notes: &Notes) {

@@ -44,14 +44,11 @@ impl<R: BufRead> Decoded<R> {
     ) -> io::Result<Decoded<R>> {
         let start = raw.fill_buf()?;
         let marked = Encoding::for_bom(start);
-        let found = marked
-            .map(|(encoding, _)| encoding)
-            .or(encoding)
-            .or(match start {
-                [a, 0, b, 0, ..] if *a != 0 && *b != 0 => Some(UTF_16LE),
-                [0, a, 0, b, ..] if *a != 0 && *b != 0 => Some(UTF_16BE),
-                _ => None,
-            });
+        let found = marked.map(|(encoding, _)| encoding).or(encoding).or(match start {
+            [a, 0, b, 0, ..] if *a != 0 && *b != 0 => Some(UTF_16LE),
+            [0, a, 0, b, ..] if *a != 0 && *b != 0 => Some(UTF_16BE),
+            _ => None,
+        });
         let declared = match found {
             Some(_) => None,
             None => declared(start)?,
@@ -178,9 +175,7 @@ impl Other {
             self.taken = 0;
             let bytes = raw.fill_buf()?;
             self.ended = bytes.is_empty();
-            let most = self
-                .decoder
-                .max_utf8_buffer_length_without_replacement(bytes.len());
+            let most = self.decoder.max_utf8_buffer_length_without_replacement(bytes.len());
             self.text.reserve(most.unwrap_or(4 * bytes.len() + 16));
             let (result, read) = self.decoder.decode_to_string_without_replacement(
                 bytes,

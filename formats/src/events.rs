@@ -29,13 +29,7 @@ enum Form {
 
 impl Events {
     pub fn new(reader: Box<dyn BufRead + Send>) -> Events {
-        Events {
-            reader,
-            form: None,
-            buffer: Vec::new(),
-            begin: 0,
-            ends: 0,
-        }
+        Events { reader, form: None, buffer: Vec::new(), begin: 0, ends: 0 }
     }
 
     /// The value that was read last.
@@ -129,10 +123,7 @@ impl Events {
             self.ends += 1;
             self.begin = self.ends;
             if read as u64 == LONGEST && !self.buffer.ends_with(b"\n") {
-                return Err(format!(
-                    "line {}: the line is longer than 16 MiB",
-                    self.begin
-                ));
+                return Err(format!("line {}: the line is longer than 16 MiB", self.begin));
             }
             if !self.text().is_empty() {
                 return Ok(true);
@@ -206,10 +197,8 @@ impl Events {
                 }
             }
             let taken = &bytes[..taken];
-            let (length, ends) = (
-                taken.len(),
-                taken.iter().filter(|byte| **byte == b'\n').count() as u64,
-            );
+            let (length, ends) =
+                (taken.len(), taken.iter().filter(|byte| **byte == b'\n').count() as u64);
             self.buffer.extend_from_slice(taken);
             self.reader.consume(length);
             self.ends += ends;

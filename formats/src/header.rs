@@ -77,10 +77,7 @@ impl Header {
         let mut index = 0;
         while preamble.has_row(index).map_err(unreadable)? {
             let mut best = None;
-            for separator in mapping
-                .separator
-                .map_or(preamble.separators(), |given| vec![given])
-            {
+            for separator in mapping.separator.map_or(preamble.separators(), |given| vec![given]) {
                 let record = preamble.split(index, separator).map_err(unreadable);
                 let names = match record.and_then(|record| names(&record)) {
                     Ok(names) => names,
@@ -92,11 +89,7 @@ impl Header {
                 let count = names.iter().filter(|name| !name.is_empty()).count();
                 match Columns::new(names, mapping) {
                     Ok(columns) => {
-                        return Ok(Header {
-                            separator,
-                            columns,
-                            index,
-                        });
+                        return Ok(Header { separator, columns, index });
                     }
                     Err(wrong) if count > filled(&best) => {
                         best = Some((count, OpenError::Mapping(wrong)))
@@ -159,9 +152,7 @@ pub(super) fn find(names: &[String], key: &str, name: &str) -> Result<usize, Str
     match found[..] {
         [column] => Ok(column),
         [] => {
-            let value = names
-                .iter()
-                .find(|name| name.starts_with(|c: char| c.is_ascii_digit()));
+            let value = names.iter().find(|name| name.starts_with(|c: char| c.is_ascii_digit()));
             let hint = value.map_or_else(String::new, |value| {
                 format!("; if {value:?} is a value, the file is missing its header line")
             });
@@ -240,10 +231,8 @@ impl Columns {
                         .filter(|_| form == Form::Text && !names.contains(name));
                     let is_typed = typed.is_some() || form != Form::Text;
                     let (name, form) = typed.unwrap_or((name, form));
-                    find(&names, key, name).map(|column| Field {
-                        is_typed,
-                        ..field(column, name, form)
-                    })
+                    find(&names, key, name)
+                        .map(|column| Field { is_typed, ..field(column, name, form) })
                 })
                 .collect::<Result<Vec<Field>, String>>()
         };
@@ -270,10 +259,7 @@ impl Columns {
                 .map(|c| field(c, &spelled(&names[c]), Form::Text))
                 .collect(),
         };
-        let texts: Vec<Field> = texts
-            .into_iter()
-            .filter(|f| !has(&data, f.column))
-            .collect();
+        let texts: Vec<Field> = texts.into_iter().filter(|f| !has(&data, f.column)).collect();
         data.extend(texts);
         data.sort_by_key(|f| f.column);
         for (at, one) in data.iter().enumerate() {

@@ -123,10 +123,7 @@ pub struct Items {
 
 impl Items {
     fn new(is_batch: bool) -> Items {
-        Items {
-            is_batch,
-            ..Items::default()
-        }
+        Items { is_batch, ..Items::default() }
     }
 
     /// Replaces each event's opt-outs with those in `other`, which is the same request mapped by another hook document. Also
@@ -181,12 +178,7 @@ impl Items {
             )));
         }
         let excerpt = json[..json.floor_char_boundary(EXCERPT_BYTES)].to_owned();
-        self.items.push(Item {
-            event,
-            opt_outs,
-            exceeded: None,
-            excerpt,
-        });
+        self.items.push(Item { event, opt_outs, exceeded: None, excerpt });
         Ok(())
     }
 
@@ -231,9 +223,7 @@ fn source(hook: &str) -> String {
 
 /// Joins the parts of an ID so that different parts never give the same ID.
 fn composite_id<'a>(parts: impl IntoIterator<Item = &'a str>) -> String {
-    let escaped = parts
-        .into_iter()
-        .map(|part| part.replace('\\', "\\\\").replace('|', "\\|"));
+    let escaped = parts.into_iter().map(|part| part.replace('\\', "\\\\").replace('|', "\\|"));
     escaped.collect::<Vec<_>>().join("|")
 }
 
@@ -244,9 +234,6 @@ fn read_time(place: &str, text: &str, zone: Option<TimeZone>) -> Result<i64, Row
         let unit = if number.abs() < 1e11 { 1e6 } else { 1e3 };
         return Ok((number * unit).round() as i64);
     }
-    let mapping = Mapping {
-        zone,
-        ..Mapping::default()
-    };
+    let mapping = Mapping { zone, ..Mapping::default() };
     Ok(mapping.time(place, text)?.as_microsecond())
 }

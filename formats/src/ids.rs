@@ -20,10 +20,7 @@ impl RowIds {
         for part in file {
             write(&mut begin, part);
         }
-        RowIds {
-            begin,
-            seen: HashMap::new(),
-        }
+        RowIds { begin, seen: HashMap::new() }
     }
 
     /// The id of the next row with these cells.
@@ -51,11 +48,7 @@ impl RowIds {
             }
         };
         let id = format!("row-{}", hex::encode(&hash[..12]));
-        if count == 1 {
-            id
-        } else {
-            format!("{id}-{count}")
-        }
+        if count == 1 { id } else { format!("{id}-{count}") }
     }
 }
 

@@ -98,10 +98,7 @@ pub struct RowError {
 
 impl RowError {
     fn new(column: impl Into<String>, message: impl Into<String>) -> RowError {
-        RowError {
-            column: column.into(),
-            message: message.into(),
-        }
+        RowError { column: column.into(), message: message.into() }
     }
 }
 
@@ -208,11 +205,9 @@ impl Reader {
                 cloudevents::EventRows::new(opened.reader, settings, opened.notes)
                     .map_err(OpenError::Mapping)?,
             )),
-            Format::Xes => Rows::Log(Box::new(logs::LogRows::xes(
-                opened.reader,
-                settings,
-                opened.notes,
-            )?)),
+            Format::Xes => {
+                Rows::Log(Box::new(logs::LogRows::xes(opened.reader, settings, opened.notes)?))
+            }
             Format::Ocel => {
                 let (rows, again) = logs::LogRows::ocel(opened, reopen, settings)?;
                 (read, size, notes) = (again.read, again.size, again.notes);
@@ -257,9 +252,7 @@ impl Reader {
             Rows::Log(rows) => rows.next_row(),
         }?;
         if !matches!(self.rows, Rows::Csv(_))
-            && let Some(Row {
-                signal: Ok(signal), ..
-            }) = &row
+            && let Some(Row { signal: Ok(signal), .. }) = &row
             && signal
                 .wire
                 .identifiers
@@ -271,16 +264,11 @@ impl Reader {
                  they are whole numbers, export them without the .0",
             );
         }
-        if let Some(Row {
-            signal: Ok(signal), ..
-        }) = &row
-        {
+        if let Some(Row { signal: Ok(signal), .. }) = &row {
             self.text_dates.see(&signal.wire.attributes, &self.notes);
         }
         Ok(row.map(|row| Row {
-            signal: row
-                .signal
-                .and_then(|signal| self.placeholders.check(signal)),
+            signal: row.signal.and_then(|signal| self.placeholders.check(signal)),
             ..row
         }))
     }

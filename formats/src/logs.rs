@@ -82,14 +82,12 @@ impl LogRows {
         mapping: &ReadSettings,
     ) -> Result<(LogRows, Opened), OpenError> {
         let (mut objects, mut opened) = objects::objects(opened, reopen)?;
-        objects
-            .choose(mapping.object_type.as_deref())
-            .map_err(|e| {
-                OpenError::Mapping(match e {
-                    ObjectTypeError::None => e.to_string(),
-                    _ => format!("{e}; choose one with --object-type"),
-                })
-            })?;
+        objects.choose(mapping.object_type.as_deref()).map_err(|e| {
+            OpenError::Mapping(match e {
+                ObjectTypeError::None => e.to_string(),
+                _ => format!("{e}; choose one with --object-type"),
+            })
+        })?;
         let reader = std::mem::replace(&mut opened.reader, Box::new(std::io::empty()));
         let events = Events::Ocel(Ocel::new(reader, objects));
         let rows = LogRows::new(events, mapping, opened.notes.clone())?;
@@ -97,10 +95,9 @@ impl LogRows {
     }
 
     fn new(mut events: Events, mapping: &ReadSettings, notes: Notes) -> Result<LogRows, OpenError> {
-        for (key, set) in [
-            ("separator", mapping.separator.is_some()),
-            ("escape", mapping.escape.is_some()),
-        ] {
+        for (key, set) in
+            [("separator", mapping.separator.is_some()), ("escape", mapping.escape.is_some())]
+        {
             if set {
                 let text = format!("--{key} applies only to csv; an event log has no columns");
                 return Err(OpenError::Mapping(text));
@@ -163,11 +160,7 @@ impl LogRows {
         let Some((event, id)) = self.advance()? else {
             return Ok(None);
         };
-        Ok(Some(Row {
-            number: self.number,
-            line: event.line,
-            signal: self.signal(&event, id),
-        }))
+        Ok(Some(Row { number: self.number, line: event.line, signal: self.signal(&event, id) }))
     }
 
     fn signal(&mut self, event: &Event, made: String) -> Result<Signal, RowError> {

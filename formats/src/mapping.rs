@@ -214,9 +214,7 @@ impl Mapping {
     pub(super) fn columns(&self) -> impl Iterator<Item = &str> {
         let names = [&self.id, &self.time, &self.time_of_day, &self.kind];
         let names = names.into_iter().flatten();
-        names
-            .chain(self.customer.iter().map(|identifier| &identifier.value))
-            .map(String::as_str)
+        names.chain(self.customer.iter().map(|identifier| &identifier.value)).map(String::as_str)
     }
 
     /// Parses a time, using the mapping's zone and date order if necessary.
@@ -224,8 +222,7 @@ impl Mapping {
         if let Ok(time) = text.parse::<Timestamp>() {
             return Ok(time);
         }
-        self.local_time(text)
-            .map_err(|why| RowError::new(column, format!("{text:?} {why}")))
+        self.local_time(text).map_err(|why| RowError::new(column, format!("{text:?} {why}")))
     }
 
     /// Parses a time in any supported format other than ISO 8601 with an offset.

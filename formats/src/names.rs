@@ -122,9 +122,7 @@ impl Types {
     }
 
     pub fn titles(&self) -> impl Iterator<Item = (&str, &str)> {
-        self.titles
-            .iter()
-            .map(|(kind, title)| (kind.as_str(), title.as_str()))
+        self.titles.iter().map(|(kind, title)| (kind.as_str(), title.as_str()))
     }
 
     /// The signal type of an activity.
@@ -213,11 +211,7 @@ fn hashed(activity: &str) -> String {
         ('ı', "i"),
     ];
     let letters = without_accents(activity);
-    let mut stem = words(
-        &LETTERS
-            .iter()
-            .fold(letters, |text, (from, to)| text.replace(*from, to)),
-    );
+    let mut stem = words(&LETTERS.iter().fold(letters, |text, (from, to)| text.replace(*from, to)));
     stem.truncate(STEM_BYTES);
     if is_reserved(&stem) {
         stem = stem.replacen('.', "_", 1);
@@ -234,10 +228,7 @@ fn without_accents(text: &str) -> String {
 
 fn words(text: &str) -> String {
     let words = text.split(|c: char| !c.is_ascii_alphanumeric() && !matches!(c, '.' | '-'));
-    words
-        .filter(|word| !word.is_empty())
-        .collect::<Vec<_>>()
-        .join("_")
+    words.filter(|word| !word.is_empty()).collect::<Vec<_>>().join("_")
 }
 
 /// An activity as a single line that a server accepts. Control characters become their symbols, such as ␉ for a tab.

@@ -15,9 +15,8 @@ const CODE_WORDS: [&str; 27] = [
     "number", "no", "nr", "sku", "ean", "upc", "gtin", "isbn", "ref", "reference", "version", "release", "pin", "ip",
 ];
 /// Word endings that also indicate a code, as in `postcode` or `Kundennummer`.
-const CODE_ENDINGS: [&str; 7] = [
-    "code", "phone", "telefon", "telefono", "number", "nummer", "version",
-];
+const CODE_ENDINGS: [&str; 7] =
+    ["code", "phone", "telefon", "telefono", "number", "nummer", "version"];
 /// Words that mark a column as an amount when they end its heading. Numeric values alone are not enough, because they could
 /// be codes, versions or lists.
 #[rustfmt::skip]
@@ -46,9 +45,7 @@ pub(crate) fn is_code(name: &str) -> bool {
 
 /// `unit_price`, `amount_eur` and `cost_per_click` are measures, but `sales_order` is not.
 fn is_measure(name: &str) -> bool {
-    let name = name
-        .split_once("_per_")
-        .map_or(name, |(measure, _)| measure);
+    let name = name.split_once("_per_").map_or(name, |(measure, _)| measure);
     let (first, last) = (name.split('_').next(), name.rsplit('_').next());
     last.is_some_and(|word| MEASURES.contains(&word))
         || matches!(first, Some("amount" | "total" | "revenue" | "quantity"))
@@ -56,9 +53,7 @@ fn is_measure(name: &str) -> bool {
 
 /// Whether spaces, apostrophes or underscores separate anything but thousands, as in `5'30`.
 fn has_odd_groups(cell: &str) -> bool {
-    let groups = cell
-        .trim_start_matches(['-', '\u{2212}'])
-        .split(numbers::BLANKS);
+    let groups = cell.trim_start_matches(['-', '\u{2212}']).split(numbers::BLANKS);
     let mut lengths = groups.map(|group| group.bytes().take_while(u8::is_ascii_digit).count());
     cell.contains(numbers::BLANKS)
         && (lengths.next() > Some(3) || lengths.any(|length| length != 3))
@@ -217,9 +212,7 @@ pub(crate) fn choose(
             }
             _ => continue,
         };
-        found.notes.push(format!(
-            "column {name:?} looks like numbers but is read as text: {why}"
-        ));
+        found.notes.push(format!("column {name:?} looks like numbers but is read as text: {why}"));
     }
     found.names = (!names.is_empty()).then(|| crate::unpack::listed(&names));
     found

@@ -22,11 +22,7 @@ pub(super) fn json(
         Some(rest) => ("-", rest),
         None => ("", plain.strip_prefix('+').unwrap_or(&plain)),
     };
-    let (mark, group) = if comma == Some(true) {
-        (',', '.')
-    } else {
-        ('.', ',')
-    };
+    let (mark, group) = if comma == Some(true) { (',', '.') } else { ('.', ',') };
     let (whole, decimals) = match plain.split_once(mark) {
         Some((whole, decimals)) => (whole, Some(decimals)),
         None => (plain, None),

@@ -29,10 +29,7 @@ pub fn cloud_event(mut event: Value) -> Result<v1::Signal, RowError> {
         let message = format!("the event is {}, expected an object", kind_of(&event));
         return Err(RowError::new("", message));
     }
-    let mut mapping = Mapping {
-        keep_types: true,
-        ..Mapping::default()
-    };
+    let mut mapping = Mapping { keep_types: true, ..Mapping::default() };
     if let Some(customer) = event.get_mut(CUSTOMER)
         && !customer.is_null()
     {

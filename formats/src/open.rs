@@ -77,10 +77,7 @@ fn from_stream(
     options: &Options,
 ) -> io::Result<Opened> {
     let read = Arc::new(AtomicU64::new(0));
-    let counted = Counted {
-        raw,
-        read: read.clone(),
-    };
+    let counted = Counted { raw, read: read.clone() };
     decode(counted, None, read, encoding, options)
 }
 
@@ -94,38 +91,19 @@ fn decode(
     let size = source.as_ref().map(Source::size);
     let mut unpacker = Unpacker {
         options: options.clone(),
-        limit: Limit {
-            read: read.clone(),
-            size,
-            max_bytes: options.max_bytes,
-        },
+        limit: Limit { read: read.clone(), size, max_bytes: options.max_bytes },
         notes: Notes::default(),
         contents: Contents::default(),
     };
     let text = unpacker.unpack(Box::new(BufReader::with_capacity(BUFFER, raw)), source)?;
-    let Unpacker {
-        options,
-        notes,
-        contents,
-        ..
-    } = unpacker;
+    let Unpacker { options, notes, contents, .. } = unpacker;
     if let Some(sheet) = options.sheet {
         let text = format!("it has no sheet or entry called {sheet:?}");
         return Err(io::Error::new(io::ErrorKind::InvalidInput, text));
     }
-    let encoding = if contents.is_table {
-        Some(UTF_8)
-    } else {
-        encoding
-    };
+    let encoding = if contents.is_table { Some(UTF_8) } else { encoding };
     let reader = Box::new(Decoded::new(text, encoding, notes.clone())?);
-    Ok(Opened {
-        reader,
-        read,
-        size,
-        notes,
-        contents,
-    })
+    Ok(Opened { reader, read, size, notes, contents })
 }
 
 /// Reads a whole text file, such as a mapping or a journey. It must be UTF-8, or UTF-16 with a byte order mark.
@@ -137,10 +115,7 @@ pub fn read_text(path: &Path) -> io::Result<String> {
         true => read_whole(io::stdin(), None)?,
         false => open_file(path).and_then(|(file, size)| read_whole(file, size))?,
     };
-    let options = Options {
-        max_bytes: Some(TEXT_BYTES),
-        ..Options::default()
-    };
+    let options = Options { max_bytes: Some(TEXT_BYTES), ..Options::default() };
     let mut bytes = read_whole(from_bytes(raw.into(), Some(UTF_8), &options)?.reader, None)?;
     if !bytes.contains(&b'\n') {
         // Classic Mac OS ends lines with a lone carriage return.

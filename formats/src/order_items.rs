@@ -12,17 +12,7 @@ const DOCUMENTS: [&str; 11] = [
     "order", "salesorder", "invoice", "transaction", "receipt", "purchase", "bestell", "rechnungs", "commande", "pedido",
     "amazonorder",
 ];
-const NUMBERS: [&str; 9] = [
-    "",
-    "id",
-    "number",
-    "no",
-    "nr",
-    "nummer",
-    "name",
-    "ref",
-    "reference",
-];
+const NUMBERS: [&str; 9] = ["", "id", "number", "no", "nr", "nummer", "name", "ref", "reference"];
 
 /// The position of the heading that numbers orders or invoices, among those that `is_free` accepts.
 pub(crate) fn order_column(headings: &[String], is_free: impl Fn(usize) -> bool) -> Option<usize> {
@@ -64,12 +54,7 @@ impl OrderItems {
     }
 
     pub fn see(&mut self, order: &[u8], signal: &Signal, line: u64) {
-        let Some(customer) = signal
-            .wire
-            .identifiers
-            .first()
-            .filter(|_| !order.is_empty())
-        else {
+        let Some(customer) = signal.wire.identifiers.first().filter(|_| !order.is_empty()) else {
             return;
         };
         let order = hash((&customer.value, order));

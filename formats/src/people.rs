@@ -38,10 +38,7 @@ impl People {
         let sent = signal.wire.identifiers.iter();
         let sent = sent.filter_map(|i| Identifier::new(&i.name, &i.value).ok());
         let route = self.settings.route(&sent.collect::<Vec<_>>());
-        route
-            .ok()
-            .flatten()
-            .map_or_else(Vec::new, |r| r.identifiers)
+        route.ok().flatten().map_or_else(Vec::new, |r| r.identifiers)
     }
 
     /// Connects the identifiers of a row. Returns those that were not known yet.
@@ -63,10 +60,7 @@ impl People {
     pub fn connect(&mut self, one: &Identifier, other: &Identifier) {
         let mut roots = [one, other].map(|identifier| {
             let root = self.group_of(identifier);
-            let alone = Node {
-                parent: root,
-                size: 1,
-            };
+            let alone = Node { parent: root, size: 1 };
             (self.nodes.entry(root).or_insert(alone).size, root)
         });
         roots.sort_unstable();
@@ -90,9 +84,7 @@ impl People {
     /// A number that changes if the groups do.
     pub fn fingerprint(&self) -> u64 {
         let links = self.nodes.iter();
-        links.fold(0, |sum, (at, node)| {
-            sum.wrapping_add(at.wrapping_mul(node.parent | 1))
-        })
+        links.fold(0, |sum, (at, node)| sum.wrapping_add(at.wrapping_mul(node.parent | 1)))
     }
 
     /// The group of a row; `None` if it links nothing.

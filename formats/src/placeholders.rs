@@ -23,9 +23,7 @@ const PLACEHOLDERS: [&str; 14] = [
 ];
 
 pub(super) fn is_placeholder(value: &str) -> bool {
-    PLACEHOLDERS
-        .iter()
-        .any(|word| word.eq_ignore_ascii_case(value))
+    PLACEHOLDERS.iter().any(|word| word.eq_ignore_ascii_case(value))
 }
 
 pub(super) struct Placeholders {
@@ -37,10 +35,7 @@ pub(super) struct Placeholders {
 
 impl Placeholders {
     pub fn new(missing: &[String]) -> Placeholders {
-        Placeholders {
-            missing: missing.to_vec(),
-            rows: BTreeMap::new(),
-        }
+        Placeholders { missing: missing.to_vec(), rows: BTreeMap::new() }
     }
 
     /// Drops the identifiers that were declared missing, and counts those that look as if they should be.
@@ -48,10 +43,7 @@ impl Placeholders {
         let identifiers = &mut signal.wire.identifiers;
         let had_any = !identifiers.is_empty();
         identifiers.retain(|identifier| {
-            !self
-                .missing
-                .iter()
-                .any(|missing| missing == identifier.value.trim())
+            !self.missing.iter().any(|missing| missing == identifier.value.trim())
         });
         if had_any && identifiers.is_empty() {
             return Err(RowError::new("", "the customer is missing"));

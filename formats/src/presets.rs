@@ -126,12 +126,7 @@ pub struct Values(BTreeMap<String, Result<String, String>>);
 
 impl From<[String; 4]> for Files {
     fn from([preset, endpoint, hook, signals]: [String; 4]) -> Files {
-        Files {
-            preset,
-            endpoint,
-            hook,
-            signals,
-        }
+        Files { preset, endpoint, hook, signals }
     }
 }
 
@@ -152,10 +147,7 @@ impl Files {
 
     /// Removes the rules of a built-in preset that a node at feature level 9 cannot read.
     pub fn restrict_to_level_9(&mut self) {
-        let lines = self
-            .hook
-            .split_inclusive('\n')
-            .take_while(|line| !line.starts_with(LEVEL_10));
+        let lines = self.hook.split_inclusive('\n').take_while(|line| !line.starts_with(LEVEL_10));
         self.hook = lines.filter(|line| !line.contains(LEVEL_10_LINE)).collect();
     }
 
@@ -202,11 +194,7 @@ impl Preset {
     /// A file is too large or not valid.
     pub fn parse(files: Files) -> Result<Preset, String> {
         let texts = [&files.preset, &files.endpoint, &files.hook, &files.signals];
-        if let Some((_, name)) = texts
-            .iter()
-            .zip(FILE_NAMES)
-            .find(|(t, _)| t.len() > FILE_BYTES)
-        {
+        if let Some((_, name)) = texts.iter().zip(FILE_NAMES).find(|(t, _)| t.len() > FILE_BYTES) {
             return Err(format!("{name} is larger than {FILE_BYTES} bytes"));
         }
         let manifest: Manifest = parse("preset.yaml", &files.preset)?;
@@ -214,32 +202,20 @@ impl Preset {
             return Err("a preset needs endpoint.yaml, hook.yaml or both".to_owned());
         }
         if manifest.settings.len() > SETTINGS {
-            return Err(format!(
-                "preset.yaml: a preset can have at most {SETTINGS} settings"
-            ));
+            return Err(format!("preset.yaml: a preset can have at most {SETTINGS} settings"));
         }
         let is_invalid = |s: &&Setting| s.name == URL || Identifier::new(&s.name, "x").is_err();
         if let Some(setting) = manifest.settings.iter().find(is_invalid) {
-            return Err(format!(
-                "preset.yaml: {:?} cannot be the name of a setting",
-                setting.name
-            ));
+            return Err(format!("preset.yaml: {:?} cannot be the name of a setting", setting.name));
         }
         let signals: Vec<SignalType> = match files.signals.trim() {
             "" => Vec::new(),
             _ => parse("signals.yaml", &files.signals)?,
         };
         if let Some(signal) = signals.iter().find(|signal| !is_name(&signal.kind)) {
-            return Err(format!(
-                "signals.yaml: {:?} is not a valid signal type",
-                signal.kind
-            ));
+            return Err(format!("signals.yaml: {:?} is not a valid signal type", signal.kind));
         }
-        Ok(Preset {
-            files,
-            manifest,
-            signals,
-        })
+        Ok(Preset { files, manifest, signals })
     }
 
     /// Combines the given settings with the defaults. A non-empty `url` replaces the preset's base URL.
@@ -264,13 +240,7 @@ impl Preset {
         }
         check_value(URL, url)?;
         let mut values = Values::default();
-        for Setting {
-            name,
-            description,
-            default,
-            ..
-        } in settings
-        {
+        for Setting { name, description, default, .. } in settings {
             let value = match (given.get(name), default) {
                 (Some(value), _) => Ok(value.clone()),
                 (None, Some(default)) => values.fill(default),
@@ -358,7 +328,7 @@ impl Values {
             filled.push_str(&self.0.get(name).ok_or_else(unknown)?.clone()?);
             if filled.len() > 2 * FILE_BYTES {
                 return Err(
-                    "a file of the preset is too large with its settings filled in".to_owned(),
+                    "a file of the preset is too large with its settings filled in".to_owned()
                 );
             }
             rest = after;
@@ -444,10 +414,7 @@ mod tests {
         let region = |value: &str| BTreeMap::from([("region".to_owned(), value.to_owned())]);
         let values = zoho.values(&region("eu"), "").unwrap();
         assert_eq!(values.url().unwrap(), "https://desk.zoho.eu");
-        assert_eq!(
-            values.fill("${{ a }} ${domain}").unwrap(),
-            "${{ a }} zoho.eu"
-        );
+        assert_eq!(values.fill("${{ a }} ${domain}").unwrap(), "${{ a }} zoho.eu");
         let missing = values.fill(&zoho.files.endpoint).unwrap_err();
         assert!(missing.contains("--set client_id="), "{missing}");
         assert!(zoho.values(&region("eu\", scheme: \"x"), "").is_err());

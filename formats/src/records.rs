@@ -41,11 +41,7 @@ pub(super) struct Records {
 
 impl Records {
     pub fn new(reader: Stream, field: Option<String>) -> Records {
-        Records {
-            events: Events::new(reader),
-            field,
-            unwrapped: VecDeque::new(),
-        }
+        Records { events: Events::new(reader), field, unwrapped: VecDeque::new() }
     }
 
     pub fn next_record(&mut self) -> Result<Option<Record>, String> {
@@ -63,16 +59,11 @@ impl Records {
                 None => return Ok(Some(record)),
             }
         }
-        Ok(self
-            .unwrapped
-            .pop_front()
-            .map(|text| parse(text.get().as_bytes())))
+        Ok(self.unwrapped.pop_front().map(|text| parse(text.get().as_bytes())))
     }
 
     fn has_field(&self, record: &Value) -> bool {
-        self.field
-            .as_ref()
-            .is_some_and(|field| path::get(record, field).is_some())
+        self.field.as_ref().is_some_and(|field| path::get(record, field).is_some())
     }
 
     /// The list of records inside an object, if there is one.
@@ -83,19 +74,15 @@ impl Records {
                 return self.wrapped(member.as_bytes(), depth - 1);
             }
             let items: VecDeque<Box<RawValue>> = serde_json::from_str(member).ok()?;
-            let mut first = items
-                .iter()
-                .take(100)
-                .filter_map(|item| parse(item.get().as_bytes()).ok());
+            let mut first =
+                items.iter().take(100).filter_map(|item| parse(item.get().as_bytes()).ok());
             let are_records = match self.field {
                 Some(_) => first.any(|record| self.has_field(&record)),
                 // With no known field to look for, accept a list that takes up over three quarters of the text, unless it
                 // holds key-value pairs.
                 None => {
                     member.len() * 4 > self.events.text().len() * 3
-                        && first
-                            .next()
-                            .is_some_and(|record| record.get("key").is_none())
+                        && first.next().is_some_and(|record| record.get("key").is_none())
                 }
             };
             are_records.then_some(items)
@@ -106,18 +93,13 @@ impl Records {
 fn parse(text: &[u8]) -> Record {
     match json::parse(&cloudevents::composed(Cow::Borrowed(text))) {
         Ok(record) if record.is_object() => Ok(record),
-        Ok(other) => Err(format!(
-            "the record is {}, expected an object",
-            kind_of(&other)
-        )),
+        Ok(other) => Err(format!("the record is {}, expected an object", kind_of(&other))),
         Err(why) => Err(format!("the record is {why}")),
     }
 }
 
 pub(super) fn is_cloud_event(record: &Record) -> bool {
-    record
-        .as_ref()
-        .is_ok_and(|record| record.get("specversion").is_some())
+    record.as_ref().is_ok_and(|record| record.get("specversion").is_some())
 }
 
 pub(super) struct RecordRows {
@@ -140,10 +122,7 @@ impl RecordRows {
         notes: Notes,
         name: &str,
     ) -> Result<RecordRows, OpenError> {
-        let customer = settings
-            .customer
-            .first()
-            .map(|identifier| identifier.value.clone());
+        let customer = settings.customer.first().map(|identifier| identifier.value.clone());
         let mut records = Records::new(reader, settings.kind.clone().or(customer));
         let first = records.next_record().map_err(OpenError::File)?;
         if first.as_ref().is_some_and(is_cloud_event) {
@@ -155,10 +134,7 @@ impl RecordRows {
             path::leaves(first, "", &mut |path, _| {
                 fields.push(String::from_iter(path.chars().take(200)));
             });
-            if settings
-                .columns()
-                .any(|field| path::get(first, field).is_none())
-            {
+            if settings.columns().any(|field| path::get(first, field).is_none()) {
                 notes.add(&format!(
                     "the first record lacks a mapped field; its fields are {}",
                     listed(&fields)
@@ -215,11 +191,7 @@ impl RecordRows {
         if let (Some(orders), Some(order), Ok(signal)) = (&mut self.orders, order, &signal) {
             orders.see(order.as_bytes(), signal, line);
         }
-        Ok(Some(Row {
-            number: self.number,
-            line,
-            signal,
-        }))
+        Ok(Some(Row { number: self.number, line, signal }))
     }
 
     fn read_consent(&self, record: &Value) -> Result<Mark, String> {
@@ -228,14 +200,7 @@ impl RecordRows {
         };
         let (settings, fields) = (&self.settings, table::fields(record));
         let named = fields.iter().map(|(name, text)| {
-            (
-                name.as_str(),
-                if settings.is_missing(text) {
-                    ""
-                } else {
-                    text.as_str()
-                },
-            )
+            (name.as_str(), if settings.is_missing(text) { "" } else { text.as_str() })
         });
         consent.read(settings, self.records.events.line(), named, || v1::Signal {
             id: settings
@@ -245,10 +210,7 @@ impl RecordRows {
                 .unwrap_or_else(|| record.to_string()),
             source: settings.source.as_deref().unwrap_or(SOURCE).to_owned(),
             identifiers: identifiers(settings, record).unwrap_or_default(),
-            time: time(settings, record)
-                .ok()
-                .flatten()
-                .map(|time| time.as_microsecond()),
+            time: time(settings, record).ok().flatten().map(|time| time.as_microsecond()),
             ..v1::Signal::default()
         })
     }
@@ -262,9 +224,7 @@ impl RecordRows {
             (None, None) => String::new(),
         };
         let kind = match &settings.kind {
-            Some(field) => self
-                .types
-                .name(format!("{}{}", settings.prefix, text(field)?)),
+            Some(field) => self.types.name(format!("{}{}", settings.prefix, text(field)?)),
             None => settings.constant.clone().unwrap_or_default(),
         };
         let mut signal =
@@ -290,10 +250,7 @@ impl RecordRows {
 
 fn identifiers(settings: &ReadSettings, record: &Value) -> Result<Vec<v1::Identifier>, RowError> {
     crate::identifiers::filled(
-        settings
-            .customer
-            .iter()
-            .map(|i| (i.name.as_str(), i.value.as_str())),
+        settings.customer.iter().map(|i| (i.name.as_str(), i.value.as_str())),
         |field| present(settings, record, field).is_none(),
         |field| match present(settings, record, field) {
             Some(number)
@@ -322,11 +279,8 @@ fn time(settings: &ReadSettings, record: &Value) -> Result<Option<Timestamp>, Ro
 
 /// A field's value, unless it is null, blank or one of the missing values.
 fn present<'a>(settings: &ReadSettings, record: &'a Value, field: &str) -> Option<&'a Value> {
-    path::get(record, field).filter(|value| {
-        !value
-            .as_str()
-            .is_some_and(|text| settings.is_missing(text.trim()))
-    })
+    path::get(record, field)
+        .filter(|value| !value.as_str().is_some_and(|text| settings.is_missing(text.trim())))
 }
 
 /// The text of a string, number or boolean.
@@ -344,18 +298,14 @@ fn text(settings: &ReadSettings, record: &Value, field: &str) -> Result<String, 
     let value = present(settings, record, field);
     let value = value.ok_or_else(|| RowError::new(field, "it is missing or empty"))?;
     scalar(value).ok_or_else(|| {
-        RowError::new(
-            field,
-            format!("it is {}, expected a string or a number", kind_of(value)),
-        )
+        RowError::new(field, format!("it is {}, expected a string or a number", kind_of(value)))
     })
 }
 
 /// Splits `amount:number` into the field and its type.
 fn typed(name: &str) -> (&str, Option<Form>) {
-    let found = FORMS
-        .iter()
-        .find_map(|(ending, form)| Some((name.strip_suffix(ending)?, Some(*form))));
+    let found =
+        FORMS.iter().find_map(|(ending, form)| Some((name.strip_suffix(ending)?, Some(*form))));
     found.unwrap_or((name, None))
 }
 
@@ -382,10 +332,9 @@ fn convert(
 fn attributes(settings: &ReadSettings, record: &Value) -> Result<Map<String, Value>, RowError> {
     let mut attributes = Map::new();
     for (field, form) in settings.attributes.iter().map(|name| typed(name)) {
-        if let (Some(value), Some(name)) = (
-            convert(settings, record, field, form)?,
-            path::keys(record, field).pop(),
-        ) && attributes.insert(name, value).is_some()
+        if let (Some(value), Some(name)) =
+            (convert(settings, record, field, form)?, path::keys(record, field).pop())
+            && attributes.insert(name, value).is_some()
         {
             return Err(RowError::new(
                 field,
@@ -398,15 +347,8 @@ fn attributes(settings: &ReadSettings, record: &Value) -> Result<Map<String, Val
 
 /// Data keeps the record's nesting. By default, it has every field that is not mapped to something else.
 fn data(settings: &ReadSettings, mut record: Value) -> Result<Map<String, Value>, RowError> {
-    let listed = settings
-        .data
-        .iter()
-        .flatten()
-        .filter(|name| !settings.data_json.contains(name));
-    let json = settings
-        .data_json
-        .iter()
-        .map(|name| (name.as_str(), Some(Form::Json)));
+    let listed = settings.data.iter().flatten().filter(|name| !settings.data_json.contains(name));
+    let json = settings.data_json.iter().map(|name| (name.as_str(), Some(Form::Json)));
     let mut chosen = Vec::new();
     for (field, form) in listed.map(|name| typed(name)).chain(json) {
         if let Some(value) = convert(settings, &record, field, form)? {

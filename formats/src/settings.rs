@@ -63,10 +63,7 @@ pub struct ReadSettings {
 
 impl From<Mapping> for ReadSettings {
     fn from(mapping: Mapping) -> ReadSettings {
-        ReadSettings {
-            mapping,
-            ..ReadSettings::default()
-        }
+        ReadSettings { mapping, ..ReadSettings::default() }
     }
 }
 
@@ -109,14 +106,8 @@ impl ReadSettings {
         let wrong = |e: toml::de::Error| {
             no_break_space(text, &e).unwrap_or_else(|| e.to_string().trim_end().to_owned())
         };
-        let MoreKeys {
-            sheet,
-            stage_columns,
-            missing,
-            consent,
-            detect_numbers,
-            text_columns,
-        } = toml::from_str(text).map_err(wrong)?;
+        let MoreKeys { sheet, stage_columns, missing, consent, detect_numbers, text_columns } =
+            toml::from_str(text).map_err(wrong)?;
         let mut table: toml::Table = toml::from_str(text).map_err(wrong)?;
         let keys = table.len();
         table.retain(|key, _| {
@@ -162,9 +153,7 @@ impl ReadSettings {
         let open = |options: &Options| open::open_with(path, self.encoding, options);
         let mut settings = self.clone();
         settings.path = Some(path.to_string_lossy().into_owned());
-        settings
-            .read(&name, file.is_some(), &open)
-            .map_err(|e| e.of(path))
+        settings.read(&name, file.is_some(), &open).map_err(|e| e.of(path))
     }
 
     /// Reads a file that is in memory. Its name may tell its format.
@@ -172,9 +161,7 @@ impl ReadSettings {
     /// # Errors
     /// As [`Reader::open`].
     pub fn open_bytes(&self, name: &str, bytes: Bytes) -> Result<Reader, OpenError> {
-        self.read(name, true, &|options| {
-            open::from_bytes(bytes.clone(), self.encoding, options)
-        })
+        self.read(name, true, &|options| open::from_bytes(bytes.clone(), self.encoding, options))
     }
 
     fn read(
@@ -255,20 +242,16 @@ impl ReadSettings {
     /// The format cannot be determined.
     pub fn format_of(&self, path: &Path) -> Result<Format, String> {
         let name = path.file_name().unwrap_or_default().to_string_lossy();
-        let by_name = self
-            .format
-            .or_else(|| format_by_extension(&unpack::bare_name(&name)));
+        let by_name = self.format.or_else(|| format_by_extension(&unpack::bare_name(&name)));
         // Anything other than a regular file can be read only once.
-        let format = match path
-            .is_file()
-            .then(|| open::open_with(path, self.encoding, &self.options()))
-        {
-            Some(Ok(mut opened)) => self.detect(&name, &mut opened),
-            // Any format will do, since the caller gets the real error when it opens the file.
-            Some(Err(_)) => by_name.or(Some(Format::Csv)),
-            None if by_name.is_none() => check_not_directory(path).map(|()| None)?,
-            None => by_name,
-        };
+        let format =
+            match path.is_file().then(|| open::open_with(path, self.encoding, &self.options())) {
+                Some(Ok(mut opened)) => self.detect(&name, &mut opened),
+                // Any format will do, since the caller gets the real error when it opens the file.
+                Some(Err(_)) => by_name.or(Some(Format::Csv)),
+                None if by_name.is_none() => check_not_directory(path).map(|()| None)?,
+                None => by_name,
+            };
         format.ok_or_else(|| format!("{}: {UNKNOWN_FORMAT}", path.display()))
     }
 
@@ -290,18 +273,12 @@ impl ReadSettings {
     /// Whether a JSON file starts with a CloudEvent. A file that cannot be read twice is assumed to.
     #[doc(hidden)]
     pub fn holds_cloud_events(&self, path: &Path) -> bool {
-        let opened = path
-            .is_file()
-            .then(|| open::open_with(path, self.encoding, &self.options()));
+        let opened = path.is_file().then(|| open::open_with(path, self.encoding, &self.options()));
         let Some(Ok(opened)) = opened else {
             return true;
         };
         let first = Records::new(opened.reader, Some("specversion".to_owned())).next_record();
-        first
-            .ok()
-            .flatten()
-            .as_ref()
-            .is_none_or(records::is_cloud_event)
+        first.ok().flatten().as_ref().is_none_or(records::is_cloud_event)
     }
 
     /// Assigns types to the activities of these files in advance, so that the order of rows does not decide which of
@@ -374,10 +351,8 @@ impl ReadSettings {
         if self.sheet.is_none() && self.stage_columns.is_empty() && self.missing.is_empty() {
             return mapping;
         }
-        let text = format!(
-            "{mapping}|{:?}|{:?}|{:?}",
-            self.sheet, self.stage_columns, self.missing
-        );
+        let text =
+            format!("{mapping}|{:?}|{:?}|{:?}", self.sheet, self.stage_columns, self.missing);
         hex::encode(&sha2::Sha256::digest(text.as_bytes())[..8])
     }
 }
@@ -388,14 +363,9 @@ fn check_not_directory(path: &Path) -> Result<(), String> {
         return Ok(());
     }
     let entries = std::fs::read_dir(path).into_iter().flatten().flatten();
-    let names = Vec::from_iter(
-        entries
-            .take(1_000)
-            .map(|e| e.file_name().to_string_lossy().into_owned()),
-    );
-    let part = names
-        .iter()
-        .filter(|name| format_by_extension(&unpack::bare_name(name)).is_some());
+    let names =
+        Vec::from_iter(entries.take(1_000).map(|e| e.file_name().to_string_lossy().into_owned()));
+    let part = names.iter().filter(|name| format_by_extension(&unpack::bare_name(name)).is_some());
     let advice = match part.filter_map(|name| name.rsplit_once('.')).map(|(_, end)| end).min() {
         Some(end) => format!("name the files in it, as in {}", path.join(format!("*.{end}")).display()),
         None if names.iter().any(|name| name.contains('=')) => {
@@ -403,10 +373,7 @@ fn check_not_directory(path: &Path) -> Result<(), String> {
         }
         None => "name the files in it".to_owned(),
     };
-    Err(format!(
-        "{}: it is a directory, expected a file; {advice}",
-        path.display()
-    ))
+    Err(format!("{}: it is a directory, expected a file; {advice}", path.display()))
 }
 
 /// The survey of an upload stops after this many activities, which is more than a server accepts.
@@ -414,13 +381,8 @@ const UPLOAD_ACTIVITIES: usize = 8_192;
 
 /// Many APIs wrap their records in `{"events": […]}` too, so JSON must also have a key that is particular to OCEL.
 fn is_ocel(start: &[u8]) -> bool {
-    const KEYS: [&str; 5] = [
-        "\"objects\"",
-        "\"objectTypes\"",
-        "\"eventTypes\"",
-        "\"relationships\"",
-        "\"ocel:",
-    ];
+    const KEYS: [&str; 5] =
+        ["\"objects\"", "\"objectTypes\"", "\"eventTypes\"", "\"relationships\"", "\"ocel:"];
     let text = String::from_utf8_lossy(start);
     sojourn_paths::read::is_ocel(start)
         && (text.trim_start().starts_with('<') || KEYS.iter().any(|key| text.contains(*key)))

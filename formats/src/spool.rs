@@ -134,11 +134,7 @@ impl Spool {
                 customer = self.customer(signal);
             }
         }
-        let place = RowPlace {
-            customer,
-            time: self.time,
-            order,
-        };
+        let place = RowPlace { customer, time: self.time, order };
         let begin = self.text.len();
         write(file, row, &mut self.text);
         self.places.push((place, (begin, self.text.len())));
@@ -151,8 +147,7 @@ impl Spool {
 
     /// Whether rows are sorted by time, and an earlier one has this signal's customer, source and ID.
     pub fn has_id_of(&self, signal: &Signal) -> bool {
-        self.id_of(signal)
-            .is_some_and(|id| self.first_times.contains_key(&id))
+        self.id_of(signal).is_some_and(|id| self.first_times.contains_key(&id))
     }
 
     /// A hash of what identifies a signal, if sorting could put a different row with that ID first.
@@ -182,9 +177,8 @@ impl Spool {
     }
 
     fn sort(&mut self) {
-        let turned = *self
-            .turned
-            .get_or_insert_with(|| self.by_time && self.course.is_newest_first());
+        let turned =
+            *self.turned.get_or_insert_with(|| self.by_time && self.course.is_newest_first());
         if turned {
             for (place, _) in &mut self.places {
                 place.order ^= !REPEAT;
@@ -219,20 +213,15 @@ impl Spool {
         let count = self.count;
         if self.parts.is_empty() {
             self.sort();
-            let rows = Rows::Memory {
-                text: self.text,
-                places: self.places.into_iter(),
-            };
+            let rows = Rows::Memory { text: self.text, places: self.places.into_iter() };
             return Ok(Spooled { count, rows });
         }
         self.put_aside().map_err(of_temporary_files)?;
         let mut files = Vec::new();
         let mut next = BinaryHeap::new();
         for file in self.parts {
-            let mut part = Part {
-                file: BufReader::with_capacity(64 << 10, file),
-                text: Vec::new(),
-            };
+            let mut part =
+                Part { file: BufReader::with_capacity(64 << 10, file), text: Vec::new() };
             if let Some(place) = part.advance().map_err(of_temporary_files)? {
                 next.push(Reverse((place, files.len())));
             }
@@ -390,21 +379,12 @@ fn read(text: &[u8]) -> io::Result<(u32, Row)> {
         Ok(Signal { wire })
     } else {
         let length = usize::try_from(number(25)?).map_err(|_| broken())?;
-        let (column, message) = rest
-            .get(8..)
-            .and_then(|rest| rest.split_at_checked(length))
-            .ok_or_else(broken)?;
-        Err(RowError::new(
-            String::from_utf8_lossy(column),
-            String::from_utf8_lossy(message),
-        ))
+        let (column, message) =
+            rest.get(8..).and_then(|rest| rest.split_at_checked(length)).ok_or_else(broken)?;
+        Err(RowError::new(String::from_utf8_lossy(column), String::from_utf8_lossy(message)))
     };
     let file = u32::try_from(number(0)?).map_err(|_| broken())?;
-    let row = Row {
-        number: number(8)?,
-        line: number(16)?,
-        signal,
-    };
+    let row = Row { number: number(8)?, line: number(16)?, signal };
     Ok((file, row))
 }
 
@@ -415,11 +395,7 @@ mod tests {
     fn row(number: u64, customer: &str, time: Option<i64>) -> Row {
         let mut signal = Signal::with_id("t", number.to_string()).customer("id", customer);
         signal.wire.time = time;
-        Row {
-            number,
-            line: number + 1,
-            signal: Ok(signal),
-        }
+        Row { number, line: number + 1, signal: Ok(signal) }
     }
 
     /// Sorts the rows both in memory and with spilling, and returns each row's number and clock.
@@ -449,9 +425,7 @@ mod tests {
     #[test]
     fn rows_go_by_their_times_and_equal_ones_as_the_file_runs() {
         let numbers = |times: &[Option<i64>], by_time: bool| -> Vec<u64> {
-            let rows = (1..)
-                .zip(times)
-                .map(|(number, time)| row(number, "a", *time));
+            let rows = (1..).zip(times).map(|(number, time)| row(number, "a", *time));
             let rows: Vec<Row> = rows.collect();
             let order = order(|| Spool::new(by_time), &rows);
             order.into_iter().map(|(number, _)| number).collect()
@@ -495,11 +469,7 @@ mod tests {
         let mut spool = Spool::new(true);
         let error = RowError::new("time", "\"x\" is no time");
         spool.push(0, &row(1, "a", Some(2))).expect("it is taken");
-        let bad = Row {
-            number: 2,
-            line: 3,
-            signal: Err(error.clone()),
-        };
+        let bad = Row { number: 2, line: 3, signal: Err(error.clone()) };
         spool.push(0, &bad).expect("it is taken");
         spool.push(0, &row(3, "a", Some(1))).expect("it is taken");
         assert_eq!(spool.latest(), Some(2));

@@ -33,14 +33,7 @@ pub(crate) struct Preamble {
 
 impl Preamble {
     pub fn new(text: Stream, escape: Option<u8>) -> Preamble {
-        Preamble {
-            text,
-            bytes: Vec::new(),
-            rows: Vec::new(),
-            next_line: 1,
-            named: None,
-            escape,
-        }
+        Preamble { text, bytes: Vec::new(), rows: Vec::new(), next_line: 1, named: None, escape }
     }
 
     /// Reads ahead to row `index`, and returns whether the preamble has that row.
@@ -52,10 +45,7 @@ impl Preamble {
             if row.is_empty() {
                 break;
             }
-            let ends = row
-                .iter()
-                .filter(|byte| matches!(byte, b'\r' | b'\n'))
-                .count();
+            let ends = row.iter().filter(|byte| matches!(byte, b'\r' | b'\n')).count();
             self.next_line += (ends - row.windows(2).filter(|two| two == b"\r\n").count()) as u64;
             let is_filler = |byte: &u8| byte.is_ascii_whitespace() || SEPARATORS.contains(byte);
             match named_separator(row).filter(|_| line == 1) {
@@ -102,18 +92,10 @@ impl Preamble {
     /// The whole table, starting with one of these rows.
     pub fn rows_from(self, index: usize, separator: u8) -> Rows {
         let end = (self.next_line, self.bytes.len());
-        let (line, start) = self
-            .rows
-            .get(index)
-            .map_or(end, |(line, range)| (*line, range.start));
+        let (line, start) = self.rows.get(index).map_or(end, |(line, range)| (*line, range.start));
         let mut read = Cursor::new(self.bytes);
         read.set_position(start as u64);
-        Rows::new(
-            Box::new(read.chain(self.text)),
-            separator,
-            self.escape,
-            line,
-        )
+        Rows::new(Box::new(read.chain(self.text)), separator, self.escape, line)
     }
 
     /// Appends a row and its line end to `bytes`. The separator is not known yet, so a quote may follow any of them.
@@ -174,28 +156,14 @@ pub(crate) struct Rows<R = Stream> {
 
 impl<R: Read> Rows<R> {
     fn new(text: R, separator: u8, escape: Option<u8>, line: u64) -> Rows<R> {
-        let reader = reader(
-            Quotes::new(text, separator, escape, line),
-            separator,
-            escape,
-        );
-        Rows {
-            reader,
-            separator,
-            record: ByteRecord::new(),
-            line,
-        }
+        let reader = reader(Quotes::new(text, separator, escape, line), separator, escape);
+        Rows { reader, separator, record: ByteRecord::new(), line }
     }
 
     /// Moves to the next row, and returns whether there is one.
     pub fn advance(&mut self) -> Result<bool, String> {
         let more = self.reader.read_byte_record(&mut self.record);
-        self.line = self
-            .reader
-            .get_mut()
-            .row_lines
-            .pop_front()
-            .unwrap_or(self.line);
+        self.line = self.reader.get_mut().row_lines.pop_front().unwrap_or(self.line);
         more.map_err(|error| error.to_string())
     }
 

@@ -88,10 +88,7 @@ fn csv_is_read_however_it_was_saved() {
         ("carriage returns", TWO.replace('\n', "\r\n").into()),
         ("byte order mark", format!("\u{feff}{TWO}").into()),
         ("gzip", gz(TWO.as_bytes())),
-        (
-            "gzip of a byte order mark",
-            gz(format!("\u{feff}{TWO}").as_bytes()),
-        ),
+        ("gzip of a byte order mark", gz(format!("\u{feff}{TWO}").as_bytes())),
     ];
     for (name, bytes) in cases {
         assert_eq!(read_all(bytes, Format::Csv, &mapping), two(), "{name}");
@@ -174,11 +171,7 @@ fn a_bad_row_names_its_column_and_the_next_is_read() {
         e6,2026-01-01T00:00:00Z,\xff,A\n"
         .to_vec();
     csv.extend_from_slice(b"e7,2026-01-01T00:00:00Z,173,A\n");
-    let found = read_all(
-        csv,
-        Format::Csv,
-        &mapping(&format!("{CSV}encoding = \"utf-8\"")),
-    );
+    let found = read_all(csv, Format::Csv, &mapping(&format!("{CSV}encoding = \"utf-8\"")));
     let expected = [
         "1/2 error: column time: \"yesterday\" is not a valid time, expected one such as",
         "2/3 error: column time: \"2026-01-01T00:00:00\" has no offset; add one",
@@ -211,10 +204,7 @@ fn local_times_are_read_in_the_zone_of_the_mapping() {
 fn empty_files() {
     let mapping = mapping(CSV);
     let cases: [(&str, &[&str]); 3] = [
-        (
-            "",
-            &["cannot open: the file is empty, expected a header line with the column names"],
-        ),
+        ("", &["cannot open: the file is empty, expected a header line with the column names"]),
         (
             "\u{feff}",
             &["cannot open: the file is empty, expected a header line with the column names"],
@@ -225,14 +215,8 @@ fn empty_files() {
         assert_eq!(read_all(text, Format::Csv, &mapping), expected, "{text:?}");
     }
     let events = Mapping::default();
-    assert_eq!(
-        read_all("", Format::Cloudevents, &events),
-        Vec::<String>::new()
-    );
-    assert_eq!(
-        read_all("\n\n", Format::Cloudevents, &events),
-        Vec::<String>::new()
-    );
+    assert_eq!(read_all("", Format::Cloudevents, &events), Vec::<String>::new());
+    assert_eq!(read_all("\n\n", Format::Cloudevents, &events), Vec::<String>::new());
 }
 
 #[test]
@@ -240,12 +224,7 @@ fn a_truncated_gzip_file_ends_with_an_error_and_not_in_silence() {
     let mut bytes = gz(TWO.repeat(50).as_bytes());
     bytes.truncate(bytes.len() - 12);
     let found = read_all(bytes, Format::Csv, &mapping(CSV));
-    assert!(
-        found
-            .last()
-            .is_some_and(|l| l.starts_with("cannot read: after row")),
-        "{found:?}"
-    );
+    assert!(found.last().is_some_and(|l| l.starts_with("cannot read: after row")), "{found:?}");
 }
 
 #[test]
@@ -257,10 +236,7 @@ fn columns_that_are_not_there_are_named_with_those_that_are() {
         ),
         ("customer = [\"app=app\"]", "the signal type is not mapped"),
         ("type = \"act\"", "the customer is not mapped"),
-        (
-            "type = \"act\"\ncustomer = [\"app=app\"]\nid = \"Nr\"",
-            "--id names the column \"Nr\"",
-        ),
+        ("type = \"act\"\ncustomer = [\"app=app\"]\nid = \"Nr\"", "--id names the column \"Nr\""),
     ];
     for (toml, expected) in cases {
         let found = read_all("id,time,app,act\n", Format::Csv, &mapping(toml));
@@ -269,18 +245,13 @@ fn columns_that_are_not_there_are_named_with_those_that_are() {
     }
     let headless = TWO.split_once('\n').expect("a header").1;
     let found = read_all(headless, Format::Csv, &mapping(CSV));
-    assert!(
-        found[0].ends_with("the file is missing its header line"),
-        "{found:?}"
-    );
+    assert!(found[0].ends_with("the file is missing its header line"), "{found:?}");
 }
 
 #[test]
 fn a_row_without_an_id_column_has_one_wherever_it_is() {
     let ids = |text: &str, times: &str| -> Vec<String> {
-        let mapping = mapping(&format!(
-            "type = \"act\"\ncustomer = [\"app=app\"]\n{times}"
-        ));
+        let mapping = mapping(&format!("type = \"act\"\ncustomer = [\"app=app\"]\n{times}"));
         let rows = read_all(text, Format::Csv, &mapping);
         let id = |row: &String| row.split(' ').nth(1).unwrap_or_default().to_owned();
         rows.iter().map(id).collect()
@@ -314,24 +285,15 @@ fn chosen_columns_become_data_attributes_and_json() {
     let csv = "id,mail,a,b,j\n1,x@y.z,5,6,\"{\"\"n\"\": [1]}\"\n2,x@y.z,5,6,{oops\n";
     let mut reader =
         Reader::from_bytes(csv.into(), Format::Csv, &mapping).expect("the file has its columns");
-    let row = reader
-        .next_row()
-        .expect("memory can be read")
-        .expect("there is a row");
+    let row = reader.next_row().expect("memory can be read").expect("there is a row");
     let signal = row.signal.expect("the row is good");
     assert_eq!(signal.data_json(), br#"{"a":"5","j":{"n":[1]}}"#);
     assert_eq!(signal.attributes_json(), br#"{"mail":"x@y.z"}"#);
     assert_eq!(signal.identifiers().len(), 2);
-    let row = reader
-        .next_row()
-        .expect("memory can be read")
-        .expect("there is a row");
+    let row = reader.next_row().expect("memory can be read").expect("there is a row");
     let error = row.signal.expect_err("the row is bad");
     assert_eq!(error.column, "j");
-    assert!(
-        error.message.starts_with("\"{oops\" is not json"),
-        "{error}"
-    );
+    assert!(error.message.starts_with("\"{oops\" is not json"), "{error}");
 }
 
 #[test]
@@ -361,11 +323,7 @@ fn cloudevents_are_read_line_by_line() {
         "9/10 error: the line is not json",
         "10/11 web/8 t subject=ada - ",
     ];
-    for text in [
-        lines.join("\n"),
-        lines.join("\r\n"),
-        format!("\u{feff}{}\n", lines.join("\n")),
-    ] {
+    for text in [lines.join("\n"), lines.join("\r\n"), format!("\u{feff}{}\n", lines.join("\n"))] {
         let found = read_all(text, Format::Cloudevents, &Mapping::default());
         assert_eq!(found.len(), expected.len(), "{found:#?}");
         for (found, expected) in found.iter().zip(expected) {
@@ -406,41 +364,23 @@ fn a_cloudevent_names_its_customer_by_a_path() {
 fn a_flag_of_csv_is_refused_for_cloudevents() {
     let event = r#"{"specversion": "1.0", "x": "a"}"#;
     let found = read_all(event, Format::Cloudevents, &mapping("type = \"x\""));
-    assert_eq!(
-        found,
-        ["cannot open: --type applies only to csv; a CloudEvent has its own"]
-    );
+    assert_eq!(found, ["cannot open: --type applies only to csv; a CloudEvent has its own"]);
 }
 
 #[test]
 fn mappings_that_contradict_themselves_are_refused() {
     let cases = [
-        (
-            "type = \"a\"\ntype_const = \"b\"",
-            "type and type-const cannot be used together",
-        ),
-        (
-            "type_const = \"b\"\ntype_prefix = \"x.\"",
-            "type-prefix can be used with type",
-        ),
-        (
-            "time_zone = \"Mars/Olympus\"",
-            "unknown time-zone \"Mars/Olympus\"",
-        ),
-        (
-            "customer = [\"nonsense\"]",
-            "customer \"nonsense\" is not NAME=COLUMN",
-        ),
+        ("type = \"a\"\ntype_const = \"b\"", "type and type-const cannot be used together"),
+        ("type_const = \"b\"\ntype_prefix = \"x.\"", "type-prefix can be used with type"),
+        ("time_zone = \"Mars/Olympus\"", "unknown time-zone \"Mars/Olympus\""),
+        ("customer = [\"nonsense\"]", "customer \"nonsense\" is not NAME=COLUMN"),
     ];
     for (toml, expected) in cases {
         let file: MappingFile = toml::from_str(toml).expect("valid toml");
         let error = Mapping::from_file(file).expect_err(toml);
         assert!(error.starts_with(expected), "{error}\n{expected}");
     }
-    assert!(
-        toml::from_str::<MappingFile>("typ = \"a\"").is_err(),
-        "an unknown key is refused"
-    );
+    assert!(toml::from_str::<MappingFile>("typ = \"a\"").is_err(), "an unknown key is refused");
 }
 
 #[test]
@@ -456,9 +396,7 @@ fn the_format_follows_the_name_unless_given() {
     ];
     for (name, format) in cases {
         assert_eq!(
-            crate::ReadSettings::from(none.clone())
-                .format_of(Path::new(name))
-                .ok(),
+            crate::ReadSettings::from(none.clone()).format_of(Path::new(name)).ok(),
             format,
             "{name}"
         );
@@ -470,10 +408,7 @@ fn rows_are_passed_over_without_being_looked_at() {
     let csv = "id,time,app,act\ne1,bad,1,A\ne2,2026-01-01T00:00:00Z,1,A\n";
     let mut reader = Reader::from_bytes(csv.into(), Format::Csv, &mapping(CSV)).expect("it opens");
     assert_eq!(reader.skip_rows(1), Ok(1));
-    let row = reader
-        .next_row()
-        .expect("memory can be read")
-        .expect("there is a row");
+    let row = reader.next_row().expect("memory can be read").expect("there is a row");
     assert_eq!((row.number, row.line), (2, 3));
     assert_eq!(reader.skip_rows(5), Ok(0));
     assert_eq!(reader.bytes_read(), csv.len() as u64);
@@ -492,10 +427,7 @@ fn a_local_time_that_clocks_skip_is_the_next_one_there_is() {
         ("2027-11-07T01:30:00", "2027-11-07T05:30:00Z"),
     ] {
         let found = read_all(csv(local), Format::Csv, &zoned);
-        assert!(
-            found[0].contains(&format!(" {expected} ")),
-            "{local}: {found:?}"
-        );
+        assert!(found[0].contains(&format!(" {expected} ")), "{local}: {found:?}");
     }
 }
 
@@ -511,17 +443,10 @@ fn the_source_of_a_cloudevent_is_a_name_or_becomes_one() {
     let found = read_all(event.as_str(), Format::Cloudevents, &Mapping::default());
     let source = |row: &str| row.split([' ', '/']).nth(2).unwrap_or_default().to_owned();
     for row in &found {
-        assert!(
-            source(row).starts_with("https-depot.example.org-a-b-"),
-            "{found:?}"
-        );
+        assert!(source(row).starts_with("https-depot.example.org-a-b-"), "{found:?}");
     }
     assert_ne!(source(&found[0]), source(&found[1]));
-    let found = read_all(
-        event.as_str(),
-        Format::Cloudevents,
-        &mapping("source = \"depot\""),
-    );
+    let found = read_all(event.as_str(), Format::Cloudevents, &mapping("source = \"depot\""));
     assert!(found[0].starts_with("1/1 depot/1 t subject=a"), "{found:?}");
 }
 
@@ -533,24 +458,15 @@ fn a_mapping_that_does_not_fit_is_distinguished_from_a_file_that_cannot_be_read(
     let wrong = |error: Option<OpenError>| matches!(error, Some(OpenError::Mapping(_)));
     let csv = b"id,time,app,act\n";
     assert!(open(csv, Format::Csv, CSV).is_none());
-    assert!(wrong(open(
-        csv,
-        Format::Csv,
-        &CSV.replace("\"id\"", "\"ident\"")
-    )));
+    assert!(wrong(open(csv, Format::Csv, &CSV.replace("\"id\"", "\"ident\""))));
     assert!(wrong(open(csv, Format::Csv, "customer = [\"app=app\"]")));
     assert!(wrong(open(b"{}", Format::Cloudevents, "id = \"x\"")));
-    assert!(matches!(
-        open(b"", Format::Csv, CSV),
-        Some(OpenError::File(_))
-    ));
+    assert!(matches!(open(b"", Format::Csv, CSV), Some(OpenError::File(_))));
     assert!(matches!(
         Reader::open(Path::new("nowhere.csv"), &mapping(CSV)).err(),
         Some(OpenError::File(_))
     ));
-    assert!(wrong(
-        Reader::open(Path::new("nowhere.txt"), &mapping(CSV)).err()
-    ));
+    assert!(wrong(Reader::open(Path::new("nowhere.txt"), &mapping(CSV)).err()));
 }
 
 #[test]

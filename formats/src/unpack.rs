@@ -49,18 +49,9 @@ const UNSUPPORTED: [(&[u8], &str); 5] = [
         b"\x28\xb5\x2f\xfd",
         "it is compressed with Zstandard, which is not supported; decompress it first",
     ),
-    (
-        b"BZh91AY",
-        "it is compressed with bzip2, which is not supported; decompress it first",
-    ),
-    (
-        b"7z\xbc\xaf\x27\x1c",
-        "it is a 7-Zip archive, which is not supported; extract it first",
-    ),
-    (
-        b"Rar!\x1a\x07",
-        "it is a RAR archive, which is not supported; extract it first",
-    ),
+    (b"BZh91AY", "it is compressed with bzip2, which is not supported; decompress it first"),
+    (b"7z\xbc\xaf\x27\x1c", "it is a 7-Zip archive, which is not supported; extract it first"),
+    (b"Rar!\x1a\x07", "it is a RAR archive, which is not supported; extract it first"),
 ];
 
 pub(super) type Stream = Box<dyn BufRead + Send>;
@@ -79,10 +70,7 @@ pub(super) struct Options {
 impl Options {
     /// The options for a file that someone has sent to a server.
     pub fn upload() -> Options {
-        Options {
-            max_bytes: Some(UPLOAD_BYTES),
-            ..Options::default()
-        }
+        Options { max_bytes: Some(UPLOAD_BYTES), ..Options::default() }
     }
 }
 
@@ -120,14 +108,9 @@ impl Limit {
     /// Checks a number of expanded bytes against an allowance of `ratio` times the file's size.
     fn check(&self, bytes: u64, ratio: u64) -> io::Result<()> {
         if let Some(max) = self.max_bytes.filter(|max| bytes > *max) {
-            return Err(invalid(format!(
-                "it expands to more than {} MiB; split it",
-                max >> 20
-            )));
+            return Err(invalid(format!("it expands to more than {} MiB; split it", max >> 20)));
         }
-        let size = self
-            .size
-            .unwrap_or_else(|| self.read.load(Ordering::Relaxed));
+        let size = self.size.unwrap_or_else(|| self.read.load(Ordering::Relaxed));
         if bytes > size.saturating_mul(ratio).saturating_add(FREE_BYTES) {
             return Err(invalid(format!(
                 "it expands to more than {ratio} times its size; if you trust it, extract it or save it as CSV first"
@@ -140,12 +123,7 @@ impl Limit {
         let limit = self.clone();
         Box::new(BufReader::with_capacity(
             BUFFER,
-            Limited {
-                raw,
-                limit,
-                count: 0,
-                deadline: Deadline::current(),
-            },
+            Limited { raw, limit, count: 0, deadline: Deadline::current() },
         ))
     }
 }
@@ -173,10 +151,7 @@ impl Unpacker {
     pub fn unpack(&mut self, mut stream: Stream, mut source: Option<Source>) -> io::Result<Stream> {
         for _ in 0..=LAYERS {
             let start = stream.fill_buf()?;
-            if let Some((_, why)) = UNSUPPORTED
-                .iter()
-                .find(|(magic, _)| start.starts_with(magic))
-            {
+            if let Some((_, why)) = UNSUPPORTED.iter().find(|(magic, _)| start.starts_with(magic)) {
                 return Err(invalid(*why));
             }
             let (is_gzip, is_xz) = (start.starts_with(GZIP), start.starts_with(XZ));
@@ -184,14 +159,11 @@ impl Unpacker {
             let is_parquet = start.starts_with(PARQUET);
             let source = source.take();
             stream = if is_gzip {
-                self.limit
-                    .apply(flate2::bufread::MultiGzDecoder::new(stream))
+                self.limit.apply(flate2::bufread::MultiGzDecoder::new(stream))
             } else if is_xz {
                 self.limit.apply(pipe::spawn("xz file", move |out| {
                     let mut xz = lzma_rust2::XzReader::new_mem_limit(stream, true, XZ_MEMORY_KIB);
-                    io::copy(&mut xz, out)
-                        .map(drop)
-                        .map_err(|e| damaged("xz file", e))
+                    io::copy(&mut xz, out).map(drop).map_err(|e| damaged("xz file", e))
                 })?)
             } else if is_zip {
                 let source = source.map_or_else(|| Source::copy_of(stream), Ok)?;
@@ -211,9 +183,7 @@ impl Unpacker {
                 return Ok(stream);
             }
         }
-        Err(invalid(format!(
-            "it has more than {LAYERS} layers of compression; extract it first"
-        )))
+        Err(invalid(format!("it has more than {LAYERS} layers of compression; extract it first")))
     }
 }
 
@@ -225,30 +195,20 @@ pub(super) fn parts(source: Source, limit: &Limit) -> Vec<String> {
 /// A file name in lower case, without the extension of its compression.
 pub(super) fn bare_name(name: &str) -> String {
     let name = name.to_lowercase();
-    let bare = [".gz", ".xz", ".zip"]
-        .iter()
-        .find_map(|end| name.strip_suffix(end));
+    let bare = [".gz", ".xz", ".zip"].iter().find_map(|end| name.strip_suffix(end));
     bare.unwrap_or(&name).to_owned()
 }
 
 /// Finds a name exactly, or else ignoring case.
 fn named<'a>(names: &'a [String], wanted: &str) -> Option<&'a String> {
     let exact = names.iter().find(|name| *name == wanted);
-    exact.or_else(|| {
-        names
-            .iter()
-            .find(|name| name.to_lowercase() == wanted.to_lowercase())
-    })
+    exact.or_else(|| names.iter().find(|name| name.to_lowercase() == wanted.to_lowercase()))
 }
 
 /// The first few names, for a message.
 pub(super) fn listed(names: &[String]) -> String {
     const SHOWN: usize = 20;
-    let shown: Vec<String> = names
-        .iter()
-        .take(SHOWN)
-        .map(|name| format!("{name:?}"))
-        .collect();
+    let shown: Vec<String> = names.iter().take(SHOWN).map(|name| format!("{name:?}")).collect();
     match names.len().saturating_sub(SHOWN) {
         0 => shown.join(", "),
         more => format!("{} and {more} more", shown.join(", ")),

@@ -25,10 +25,7 @@ pub struct LogUpload {
 impl LogUpload {
     /// A file whose name has no known extension is read as CSV.
     pub fn new(name: &str, bytes: Bytes) -> LogUpload {
-        LogUpload {
-            name: name.to_owned(),
-            bytes,
-        }
+        LogUpload { name: name.to_owned(), bytes }
     }
 
     /// Fills in a preview's format, sheets, columns and mapping, and opens the file with that mapping.
@@ -62,10 +59,7 @@ impl LogUpload {
                 if has_dates(&layout) {
                     break;
                 }
-                let other = EventLogMapping {
-                    sheet: sheet.clone(),
-                    ..mapping.clone()
-                };
+                let other = EventLogMapping { sheet: sheet.clone(), ..mapping.clone() };
                 let found = self.layout(&other);
                 if has_dates(&found) {
                     (*mapping, layout) = (other, found);
@@ -79,9 +73,7 @@ impl LogUpload {
             let samples = column.values.iter().take(SAMPLES);
             preview.columns.push(EventLogColumn {
                 name: column.name.clone(),
-                samples: samples
-                    .map(|value| super::audience::sample(value))
-                    .collect(),
+                samples: samples.map(|value| super::audience::sample(value)).collect(),
                 stage: stage.clone().unwrap_or_default(),
                 is_number: false,
             });
@@ -143,18 +135,12 @@ fn base_settings(mapping: &EventLogMapping, mut file: MappingFile) -> Result<Rea
 }
 
 fn settings(mapping: &EventLogMapping, layout: &Layout) -> Result<ReadSettings, String> {
-    let mut file = MappingFile {
-        format: Some(layout.format),
-        ..MappingFile::default()
-    };
+    let mut file = MappingFile { format: Some(layout.format), ..MappingFile::default() };
     let has_stages = !mapping.stage_columns.is_empty();
     let needs_columns = !has_stages && !layout.is_cloud_events;
     for (chosen, what) in [
         (!mapping.customer.is_empty(), "identifies the customer"),
-        (
-            !needs_columns || !mapping.activity.is_empty(),
-            "names the activity",
-        ),
+        (!needs_columns || !mapping.activity.is_empty(), "names the activity"),
         (!needs_columns || !mapping.time.is_empty(), "holds the time"),
     ] {
         if !chosen {

@@ -11,9 +11,7 @@ use unicode_normalization::{UnicodeNormalization as _, is_nfc};
 const NOT_A_NUMBER: [&str; 6] = ["n/a", "#n/a", "na", "nan", "null", "none"];
 
 pub(super) fn is_unknown_number(text: &str) -> bool {
-    NOT_A_NUMBER
-        .iter()
-        .any(|word| word.eq_ignore_ascii_case(text))
+    NOT_A_NUMBER.iter().any(|word| word.eq_ignore_ascii_case(text))
 }
 
 /// Converts a cell of the column `name` to JSON of the type `form`. Returns `None` for a placeholder number or date.
@@ -70,10 +68,7 @@ pub(super) fn shortened(text: &str) -> String {
 
 /// Lower-case letters and digits only, so that `E-Mail Address` matches `email_address`.
 pub fn squash(text: &str) -> String {
-    text.chars()
-        .filter(|c| c.is_alphanumeric())
-        .flat_map(char::to_lowercase)
-        .collect()
+    text.chars().filter(|c| c.is_alphanumeric()).flat_map(char::to_lowercase).collect()
 }
 
 /// Lower case without accents, so that a search for `muller` finds `Müller`.

@@ -61,11 +61,7 @@ impl IdColumn {
                     names[index]
                 ));
             }
-            Ok(IdColumn {
-                index,
-                form,
-                warned: Default::default(),
-            })
+            Ok(IdColumn { index, form, warned: Default::default() })
         };
         uses.iter().map(column).collect()
     }

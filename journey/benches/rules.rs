@@ -45,30 +45,17 @@ fn signal(kind: &str, data: &[(&str, &str)]) -> Signal {
 }
 
 fn begin(text: &str, kind: &str) -> (Compiled, Customer, Execution) {
-    let compiled = Journey::compile(text, &Known::default())
-        .expect("a good journey")
-        .compiled;
+    let compiled = Journey::compile(text, &Known::default()).expect("a good journey").compiled;
     let start = signal(kind, &[]);
     let customer = Customer::new(start.identifiers[0].clone());
-    let events = enter(
-        &compiled,
-        1,
-        &customer,
-        &start,
-        None,
-        1,
-        Moment::now(Time(0)),
-    );
+    let events = enter(&compiled, 1, &customer, &start, None, 1, Moment::now(Time(0)));
     let state = Execution::replay(&events).expect("a start");
     (compiled, customer, state)
 }
 
 fn rules(c: &mut Criterion) {
     let (loan, customer, state) = begin(LOAN, "bank.A_SUBMITTED");
-    for (name, kind) in [
-        ("moves", "bank.A_PARTLYSUBMITTED"),
-        ("unmatched", "bank.W_Other"),
-    ] {
+    for (name, kind) in [("moves", "bank.A_PARTLYSUBMITTED"), ("unmatched", "bank.W_Other")] {
         let signal = signal(kind, &[]);
         c.bench_function(&format!("decide/{name}"), |b| {
             b.iter(|| {
@@ -88,11 +75,7 @@ fn rules(c: &mut Criterion) {
     c.bench_function("evolve/moves", |b| {
         b.iter_batched_ref(
             || state.clone(),
-            |state| {
-                events
-                    .iter()
-                    .for_each(|event| evolve(state, black_box(event)))
-            },
+            |state| events.iter().for_each(|event| evolve(state, black_box(event))),
             BatchSize::SmallInput,
         );
     });

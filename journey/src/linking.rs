@@ -120,8 +120,7 @@ impl Links {
     }
 
     fn record(&mut self, conflict: Conflict) {
-        self.conflicts
-            .retain(|known| known.identifier != conflict.identifier);
+        self.conflicts.retain(|known| known.identifier != conflict.identifier);
         self.conflicts.push(conflict);
         keep_newest(&mut self.conflicts);
     }

@@ -14,10 +14,7 @@ impl Value {
             Value::String(text) => text.len(),
             Value::Bytes(bytes) => bytes.len(),
             Value::List(items) => items.iter().map(Value::size).sum(),
-            Value::Map(map) => map
-                .iter()
-                .map(|(name, value)| name.len() + value.size())
-                .sum(),
+            Value::Map(map) => map.iter().map(|(name, value)| name.len() + value.size()).sum(),
             Value::Null
             | Value::Bool(_)
             | Value::Int(_)
@@ -53,11 +50,7 @@ impl Signal {
             .chain(&self.attributes)
             .map(|(name, value)| name.len() + value.size())
             .sum();
-        let who: usize = self
-            .identifiers
-            .iter()
-            .map(|i| EACH + i.name.len() + i.value.len())
-            .sum();
+        let who: usize = self.identifiers.iter().map(|i| EACH + i.name.len() + i.value.len()).sum();
         4 * EACH + self.id.len() + self.source.len() + self.kind.len() + named + who
     }
 }
@@ -65,18 +58,9 @@ impl Signal {
 impl Execution {
     /// The estimated size of all facts, variables and kept values in bytes, including their names.
     pub fn size(&self) -> usize {
-        let facts = self
-            .facts
-            .iter()
-            .map(|(path, fact)| path.len() + fact.value.size());
-        let vars = self
-            .vars
-            .iter()
-            .map(|(name, value)| name.len() + value.size());
-        let kept = self
-            .kept
-            .iter()
-            .map(|(name, value)| name.len() + value.size());
+        let facts = self.facts.iter().map(|(path, fact)| path.len() + fact.value.size());
+        let vars = self.vars.iter().map(|(name, value)| name.len() + value.size());
+        let kept = self.kept.iter().map(|(name, value)| name.len() + value.size());
         facts.chain(vars).chain(kept).sum()
     }
 }

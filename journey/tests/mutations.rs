@@ -61,10 +61,7 @@ const TOKENS: [&str; 40] = [
 ];
 
 fn customer() -> Customer {
-    let key = Identifier {
-        name: "id".to_owned(),
-        value: "1".to_owned(),
-    };
+    let key = Identifier { name: "id".to_owned(), value: "1".to_owned() };
     Customer {
         identifiers: vec![key.clone()],
         key,

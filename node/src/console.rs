@@ -43,11 +43,7 @@ fn status(path: &str) -> StatusCode {
     let is_page = matches!(path, "/" | "/cluster" | "/login")
         || path.starts_with("/w/")
         || path.starts_with("/login/");
-    if is_page {
-        StatusCode::OK
-    } else {
-        StatusCode::NOT_FOUND
-    }
+    if is_page { StatusCode::OK } else { StatusCode::NOT_FOUND }
 }
 
 fn send(status: StatusCode, file: &File, headers: &HeaderMap) -> Response {

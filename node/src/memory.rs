@@ -36,11 +36,7 @@ pub fn give_back() {
     let is_busy = |last: &Look| worked.saturating_sub(last.worked) > (at - last.at).mul_f64(BUSY);
     let postponed = last.filter(|last| is_busy(last) && at - last.collected < WHILE_BUSY);
     let collected = postponed.map_or(at, |last| last.collected);
-    LAST.set(Some(Look {
-        at,
-        worked,
-        collected,
-    }));
+    LAST.set(Some(Look { at, worked, collected }));
     if postponed.is_none() {
         collect();
         // Only workers get here, and they last as long as the process.

@@ -51,10 +51,7 @@ pub enum PathError {
 impl Touches {
     /// With `with_value`, the report also attributes the value of the conversions.
     pub fn new(with_value: bool) -> Touches {
-        Touches {
-            with_value,
-            ..Touches::default()
-        }
+        Touches { with_value, ..Touches::default() }
     }
 
     /// Adds a path such as `mail > ads > shop`. `value` is the total value of its conversions.
@@ -108,12 +105,7 @@ impl Touches {
                 }
             });
         }
-        self.paths.push(Path {
-            touches,
-            conversions,
-            nulls,
-            value,
-        });
+        self.paths.push(Path { touches, conversions, nulls, value });
         Ok(())
     }
 
@@ -196,9 +188,7 @@ const MARKOV: &str = "markov_order1";
 /// Looks up a model's weight function. The Markov model has no per-path weights, so it falls back to the linear model's.
 pub(crate) fn weights(name: &str) -> Option<Weights> {
     let name = if name == MARKOV { "linear" } else { name };
-    MODELS
-        .iter()
-        .find_map(|(model, weights)| (*model == name).then_some(*weights))
+    MODELS.iter().find_map(|(model, weights)| (*model == name).then_some(*weights))
 }
 
 /// Computes the relative weight of each touch in a path.

@@ -67,10 +67,9 @@ impl Source {
     /// The expression to evaluate. Multiplying makes `+` add fields of numeric text instead of joining them.
     fn expression(&self) -> String {
         match self {
-            Source::Typed {
-                kind: Some(kind),
-                from,
-            } if kind == "number" && from.contains('+') => format!("1 * ({from})"),
+            Source::Typed { kind: Some(kind), from } if kind == "number" && from.contains('+') => {
+                format!("1 * ({from})")
+            }
             Source::From(from) | Source::Typed { from, .. } => from.clone(),
         }
     }
@@ -124,10 +123,7 @@ pub struct Ends {
 
 impl Default for Ends {
     fn default() -> Ends {
-        Ends {
-            after: Some(SILENCE),
-            at: Vec::new(),
-        }
+        Ends { after: Some(SILENCE), at: Vec::new() }
     }
 }
 
@@ -204,10 +200,7 @@ impl Definition {
         for (at, stage) in self.stages.iter().enumerate() {
             let name = &stage.stage;
             if name.trim().is_empty() || name == START || name == END {
-                return Err(format!(
-                    "stage {}: {name:?} is not a valid stage name",
-                    at + 1
-                ));
+                return Err(format!("stage {}: {name:?} is not a valid stage name", at + 1));
             }
             if names[..at].contains(&name.as_str()) {
                 return Err(format!("stage {name}: two stages have this name"));
@@ -250,9 +243,7 @@ impl Definition {
     /// Whether signals of this type are a touchpoint, or may lead to a stage.
     pub fn names(&self, kind: &str) -> bool {
         let stages = self.stages.iter().flat_map(Stage::kinds);
-        stages
-            .chain(&self.touchpoints)
-            .any(|pattern| fits(pattern, kind))
+        stages.chain(&self.touchpoints).any(|pattern| fits(pattern, kind))
     }
 
     /// The index, name and `where` expression of each stage that has a condition.
@@ -294,10 +285,7 @@ impl Definition {
             definition.repeats = Repeats::Keep;
         }
         if view.follows_customers {
-            definition.ends = Ends {
-                after: None,
-                at: Vec::new(),
-            };
+            definition.ends = Ends { after: None, at: Vec::new() };
         }
         definition
     }
@@ -360,12 +348,7 @@ touchpoints: desk.*
     fn variants(text: &str, events: &[(&str, i64)]) -> serde_json::Value {
         let mut log = LogBuilder::default();
         for (activity, hours) in events {
-            let event = Event {
-                case: "ann",
-                activity,
-                time: hours * 3_600_000_000,
-                start: None,
-            };
+            let event = Event { case: "ann", activity, time: hours * 3_600_000_000, start: None };
             log.add(&event).expect("no reserved name");
         }
         let definition = Definition::read(text).expect("a definition");
@@ -395,9 +378,7 @@ touchpoints: desk.*
             ["ann (3)", ["paid_out"]],
         ]);
         assert_eq!(variants(TEXT, &events), paths);
-        let kept = TEXT
-            .replace("goal:", "repeats: keep\ngoal:")
-            .replace("2d", "never");
+        let kept = TEXT.replace("goal:", "repeats: keep\ngoal:").replace("2d", "never");
         let paths = json!([
             ["ann", ["applied", "applied", "desk.call", "declined"]],
             ["ann (2)", ["applied", "paid_out"]],
@@ -408,40 +389,22 @@ touchpoints: desk.*
     #[test]
     fn what_is_wrong_is_named() {
         for (wrong, says) in [
-            (
-                "paths: Loan\ntouchpoints: a",
-                "expected a lower-case letter",
-            ),
+            ("paths: Loan\ntouchpoints: a", "expected a lower-case letter"),
             ("paths: loan", "names no signals"),
-            (
-                "paths: loan\ntouchpoints:\u{a0}a",
-                "line 2 has a no-break space",
-            ),
+            ("paths: loan\ntouchpoints:\u{a0}a", "line 2 has a no-break space"),
             ("paths: loan\ntouchpoints: a b", "expected a signal type"),
-            (
-                "paths: loan\ntouchpoints: a\ngoal: b",
-                "b: there is no such stage",
-            ),
+            ("paths: loan\ntouchpoints: a\ngoal: b", "b: there is no such stage"),
             (
                 "paths: loan\ntouchpoints: a\nends: { after: soon }",
                 "expected a duration such as 30d",
             ),
-            (
-                "paths: loan\nstages: [{ stage: a, on: b, when: c }]",
-                "unknown field",
-            ),
+            ("paths: loan\nstages: [{ stage: a, on: b, when: c }]", "unknown field"),
             (
                 "paths: loan\nstages: [{ stage: a, on: b, all: c }]",
                 "in one of `on`, `all` and `sequence`",
             ),
-            (
-                "paths: loan\nstages: [{ stage: a, all: [b, c, b] }]",
-                "stage a: b is named twice",
-            ),
-            (
-                "paths: loan\nstages: [{ stage: a, on: b, within: 2d }]",
-                "`within` needs",
-            ),
+            ("paths: loan\nstages: [{ stage: a, all: [b, c, b] }]", "stage a: b is named twice"),
+            ("paths: loan\nstages: [{ stage: a, on: b, within: 2d }]", "`within` needs"),
             (
                 "paths: loan\nstages: [{ stage: a, on: b }, { stage: a, on: c }]",
                 "two stages have this name",

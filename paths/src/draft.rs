@@ -182,26 +182,17 @@ fn write(
     dfg: &[types::Edge],
     goals: &[&str],
 ) {
-    line(
-        text,
-        &format!("entry:\n  - on: [{}]", chosen.starts.join(", ")),
-    );
+    line(text, &format!("entry:\n  - on: [{}]", chosen.starts.join(", ")));
     let several = chosen.starts.len() > 1;
     if several {
-        line(
-            text,
-            "variables:\n  first: { type: text, from: signal.type }",
-        );
+        line(text, "variables:\n  first: { type: text, from: signal.type }");
     }
     line(text, "stages:");
     if several {
         line(text, &format!("  - stage: {BEGUN}\n    transitions:"));
         for first in &chosen.starts {
             let to = &names[first];
-            line(
-                text,
-                &format!("      - {{ to: {to}, when: vars.first == \"{first}\" }}"),
-            );
+            line(text, &format!("      - {{ to: {to}, when: vars.first == \"{first}\" }}"));
         }
     }
     let mut stops = false;
@@ -220,10 +211,7 @@ fn write(
         line(text, &format!("  - stage: {stage}"));
         let wait = longest(dfg, activity, &ways);
         if let Some(wait) = &wait {
-            line(
-                text,
-                &format!("    stalled_after: {wait} # 95 % have moved on by then"),
-            );
+            line(text, &format!("    stalled_after: {wait} # 95 % have moved on by then"));
         }
         line(text, "    transitions:");
         for (to, times) in ways {
@@ -246,12 +234,9 @@ fn line(text: &mut String, line: &str) {
 
 /// The longest 95th-percentile wait among these transitions, rounded up to whole days, hours, minutes or seconds.
 fn longest(dfg: &[types::Edge], from: &str, ways: &[(&str, u64)]) -> Option<String> {
-    let waits = dfg
-        .iter()
-        .filter(|edge| edge.from == from && ways.iter().any(|way| way.0 == edge.to));
-    let seconds = waits
-        .filter_map(|edge| edge.timings.p95)
-        .fold(0.0, f64::max);
+    let waits =
+        dfg.iter().filter(|edge| edge.from == from && ways.iter().any(|way| way.0 == edge.to));
+    let seconds = waits.filter_map(|edge| edge.timings.p95).fold(0.0, f64::max);
     let units = [(86_400.0, "d"), (3_600.0, "h"), (60.0, "m"), (1.0, "s")];
     let (each, unit) = units.into_iter().find(|(each, _)| seconds >= *each)?;
     // Round an exact value up too, so that a signal at exactly the percentile arrives before the timeout.
@@ -264,9 +249,7 @@ fn names<'a>(activities: &[&'a str]) -> BTreeMap<&'a str, String> {
     let mut names = BTreeMap::new();
     for activity in activities {
         let last = activity.rsplit('.').next().unwrap_or(activity);
-        let plain = last
-            .to_lowercase()
-            .replace(|c: char| !c.is_ascii_alphanumeric(), "_");
+        let plain = last.to_lowercase().replace(|c: char| !c.is_ascii_alphanumeric(), "_");
         let plain = plain.trim_matches('_');
         let begin = match plain.starts_with(|c: char| c.is_ascii_lowercase()) {
             true => plain.to_owned(),
@@ -280,9 +263,7 @@ fn names<'a>(activities: &[&'a str]) -> BTreeMap<&'a str, String> {
                 begin + &ending
             }
         };
-        let name = (1..)
-            .map(numbered)
-            .find(|name: &String| !taken.contains(name));
+        let name = (1..).map(numbered).find(|name: &String| !taken.contains(name));
         let name = name.unwrap_or_default();
         taken.insert(name.clone());
         names.insert(*activity, name);

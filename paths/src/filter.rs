@@ -228,14 +228,7 @@ pub(crate) fn visible(log: &Log, query: &Query) -> Vec<bool> {
 impl Filter {
     /// The activity names that this filter and its nested filters mention.
     pub fn names(&self) -> Vec<&String> {
-        let lists = [
-            &self.has,
-            &self.lacks,
-            &self.repeats,
-            &self.begins,
-            &self.ends,
-            &self.path,
-        ];
+        let lists = [&self.has, &self.lacks, &self.repeats, &self.begins, &self.ends, &self.path];
         let event = self.event.iter();
         let event = event.flat_map(|one| one.is.iter().chain(&one.next));
         let event = event.filter(|name| *name != END);
@@ -244,17 +237,13 @@ impl Filter {
         let steps = self.steps().flat_map(EventFilter::names);
         let inner = self.any.iter().chain(self.not.as_deref());
         let own = lists.into_iter().flatten().chain(pairs).chain(steps);
-        own.chain(event)
-            .chain(inner.flat_map(Filter::names))
-            .collect()
+        own.chain(event).chain(inner.flat_map(Filter::names)).collect()
     }
 
     /// This filter and all that are nested in it.
     pub(crate) fn parts(&self) -> Vec<&Filter> {
         let inner = self.any.iter().chain(self.not.as_deref());
-        std::iter::once(self)
-            .chain(inner.flat_map(Filter::parts))
-            .collect()
+        std::iter::once(self).chain(inner.flat_map(Filter::parts)).collect()
     }
 
     /// Whether it or a nested condition depends on the shape of a path, which merging repeats changes.
@@ -288,9 +277,7 @@ impl Filter {
         if !self.any.is_empty() {
             let ways = self.any.iter().map(|f| f.conditions(scope, depth + 1));
             let ways: Vec<Vec<Condition>> = ways.collect::<Result<_, _>>()?;
-            all.push(Box::new(move |case| {
-                ways.iter().any(|way| way.iter().all(|c| c(case)))
-            }));
+            all.push(Box::new(move |case| ways.iter().any(|way| way.iter().all(|c| c(case)))));
         }
         if let Some(not) = &self.not {
             let not = not.conditions(scope, depth + 1)?;
@@ -302,20 +289,15 @@ impl Filter {
     fn on_activities(&self, log: &Log, all: &mut Vec<Condition>) {
         if !self.has.is_empty() {
             let has = chosen(log, &self.has);
-            all.push(Box::new(move |case| {
-                case.activities.iter().any(|a| has[*a as usize])
-            }));
+            all.push(Box::new(move |case| case.activities.iter().any(|a| has[*a as usize])));
         }
         if !self.lacks.is_empty() {
             let lacks = chosen(log, &self.lacks);
-            all.push(Box::new(move |case| {
-                !case.activities.iter().any(|a| lacks[*a as usize])
-            }));
+            all.push(Box::new(move |case| !case.activities.iter().any(|a| lacks[*a as usize])));
         }
         if !self.repeats.is_empty() {
-            let repeated = (0..)
-                .zip(chosen(log, &self.repeats))
-                .filter(|(_, is_chosen)| *is_chosen);
+            let repeated =
+                (0..).zip(chosen(log, &self.repeats)).filter(|(_, is_chosen)| *is_chosen);
             let repeated: Vec<Activity> = repeated.map(|(activity, _)| activity).collect();
             all.push(Box::new(move |case| {
                 repeated.iter().any(|wanted| {
@@ -340,22 +322,13 @@ impl Filter {
             let path: Vec<_> = self.path.iter().map(|name| log.number(name)).collect();
             all.push(Box::new(move |case| {
                 path.len() == case.activities.len()
-                    && path
-                        .iter()
-                        .zip(case.activities)
-                        .all(|(a, b)| *a == Some(*b))
+                    && path.iter().zip(case.activities).all(|(a, b)| *a == Some(*b))
             }));
         }
     }
 
     fn on_event(&self, log: &Log, zone: &TimeZone, all: &mut Vec<Condition>) {
-        let Some(One {
-            is,
-            next,
-            at,
-            where_,
-        }) = &self.event
-        else {
+        let Some(One { is, next, at, where_ }) = &self.event else {
             return;
         };
         let test = Test::All(Test::each(log, where_, Counts::Events));
@@ -412,9 +385,7 @@ impl Filter {
         }
         if self.touching.is_bounded() {
             let touching = self.touching.resolve(zone);
-            all.push(Box::new(move |case| {
-                case.times.iter().any(|time| touching.contains(time))
-            }));
+            all.push(Box::new(move |case| case.times.iter().any(|time| touching.contains(time))));
         }
         let (events, duration) = (self.events, self.duration_s.micros());
         let [begun, ended, inside] =

@@ -53,9 +53,7 @@ impl FromStr for Property {
         let property = match text.split_once('.') {
             Some(("vars", name)) => Some(Property::Variable(name.to_owned())),
             _ if text.len() > LONGEST => {
-                return Err(format!(
-                    "a property's name can have at most {LONGEST} bytes"
-                ));
+                return Err(format!("a property's name can have at most {LONGEST} bytes"));
             }
             Some((_, "")) | None => None,
             Some(("event", field)) => Some(Property::Event(field.to_owned())),

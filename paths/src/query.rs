@@ -227,11 +227,7 @@ pub struct Volume {
 
 impl Default for Volume {
     fn default() -> Volume {
-        Volume {
-            period: Unit::Week,
-            periods: 12,
-            ranges: Vec::new(),
-        }
+        Volume { period: Unit::Week, periods: 12, ranges: Vec::new() }
     }
 }
 
@@ -274,10 +270,7 @@ pub struct Drift {
 
 impl Default for Drift {
     fn default() -> Drift {
-        Drift {
-            days: 7,
-            before: 28,
-        }
+        Drift { days: 7, before: 28 }
     }
 }
 
@@ -317,15 +310,8 @@ pub enum Unit {
 }
 
 impl Unit {
-    const ALL: [Unit; 7] = [
-        Unit::Hour,
-        Unit::Weekday,
-        Unit::Day,
-        Unit::Week,
-        Unit::Month,
-        Unit::Quarter,
-        Unit::Year,
-    ];
+    const ALL: [Unit; 7] =
+        [Unit::Hour, Unit::Weekday, Unit::Day, Unit::Week, Unit::Month, Unit::Quarter, Unit::Year];
 
     pub(crate) fn name(self) -> &'static str {
         match self {
@@ -383,9 +369,7 @@ impl TryFrom<String> for By {
 pub(crate) fn time_zone<'de, D: Deserializer<'de>>(from: D) -> Result<Option<TimeZone>, D::Error> {
     let zone = |name: String| {
         TimeZone::get(&name).map_err(|_| {
-            D::Error::custom(format!(
-                "{name:?}: expected a time zone such as Europe/Amsterdam"
-            ))
+            D::Error::custom(format!("{name:?}: expected a time zone such as Europe/Amsterdam"))
         })
     };
     Option::<String>::deserialize(from)?.map(zone).transpose()
@@ -404,11 +388,7 @@ pub struct Model {
 impl Model {
     /// A model for cases that may still be in progress, and so may end at any activity in `all`.
     pub fn open(starts: Vec<String>, edges: Vec<(String, String)>, all: Vec<String>) -> Model {
-        Model {
-            starts,
-            edges,
-            ends: all,
-        }
+        Model { starts, edges, ends: all }
     }
 
     pub(crate) fn names(&self) -> BTreeSet<&str> {

@@ -58,9 +58,6 @@ pub struct Error {
 
 impl Error {
     fn new(line: u64, message: impl Into<String>) -> Error {
-        Error {
-            line,
-            message: message.into(),
-        }
+        Error { line, message: message.into() }
     }
 }

@@ -119,9 +119,7 @@ pub enum ReportError {
 pub fn check(names: &str) -> Result<(), ReportError> {
     match names.split(',').find(|name| !NAMES.contains(name)) {
         None => Ok(()),
-        Some(name) => Err(ReportError::Unknown {
-            name: name.to_owned(),
-        }),
+        Some(name) => Err(ReportError::Unknown { name: name.to_owned() }),
     }
 }
 
@@ -150,12 +148,7 @@ pub fn make_with_definition<L: Borrow<Log>>(
     const WARNINGS: &str = key::WARNINGS.name();
     let request = Request::new(names, query)?;
     let mut groups: Vec<(Definition, Vec<&str>)> = Vec::new();
-    for name in request
-        .names
-        .iter()
-        .copied()
-        .filter(|name| *name != WARNINGS)
-    {
+    for name in request.names.iter().copied().filter(|name| *name != WARNINGS) {
         let needed = definition.for_query(query, name);
         match groups.iter_mut().find(|(known, _)| *known == needed) {
             Some((_, names)) => names.push(name),
@@ -324,9 +317,7 @@ fn needs(report: &str) -> &'static str {
 
 /// For each activity, whether it has one of these names. A name that no activity has may be a pattern, such as `shop.*`.
 pub(crate) fn chosen(log: &Log, names: &[String]) -> Vec<bool> {
-    let patterns = names
-        .iter()
-        .filter(|name| name.ends_with('*') && log.number(name).is_none());
+    let patterns = names.iter().filter(|name| name.ends_with('*') && log.number(name).is_none());
     let mut chosen = matching(log, &Vec::from_iter(patterns.cloned()));
     for number in names.iter().filter_map(|name| log.number(name)) {
         chosen[number as usize] = true;

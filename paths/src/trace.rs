@@ -47,22 +47,14 @@ impl Trace {
 
     /// Appends an event, raising its time to the previous event's if it is earlier.
     pub fn append(&mut self, activity: Activity, time: i64) {
-        let time = if self.events == 0 {
-            time
-        } else {
-            time.max(self.last)
-        };
+        let time = if self.events == 0 { time } else { time.max(self.last) };
         self.insert(activity, time, usize::MAX);
     }
 
     /// Inserts an event in time order, after any with the same time. If the trace already has `most` events, the oldest
     /// eighth is dropped first. Returns the number dropped.
     pub fn insert(&mut self, activity: Activity, time: i64, most: usize) -> usize {
-        let new = Step {
-            activity,
-            time,
-            start: time,
-        };
+        let new = Step { activity, time, start: time };
         if self.events < most && (self.events == 0 || time >= self.last) {
             write(&mut self.bytes, new, self.last, false);
             self.last = time;
@@ -88,11 +80,7 @@ pub fn steps(bytes: &[u8]) -> Steps<'_> {
 
 /// Decodes the result of [`packed`], which must have been given the same `with_start`.
 pub fn steps_with(bytes: &[u8], with_start: bool) -> Steps<'_> {
-    Steps {
-        bytes,
-        before: 0,
-        with_start,
-    }
+    Steps { bytes, before: 0, with_start }
 }
 
 /// Encodes events in the trace format, including their start times if `with_start` is set.
@@ -107,11 +95,7 @@ pub fn packed(steps: impl IntoIterator<Item = Step>, with_start: bool) -> Vec<u8
 
 /// Like [`Trace::insert`], for decoded events.
 pub fn place(all: &mut Vec<Step>, new: Step, most: usize) -> usize {
-    let dropped = if all.len() < most {
-        0
-    } else {
-        (most / 8).max(1)
-    };
+    let dropped = if all.len() < most { 0 } else { (most / 8).max(1) };
     all.drain(..dropped);
     let place = all.partition_point(|step| step.time <= new.time);
     all.insert(place, new);
@@ -146,16 +130,9 @@ impl Iterator for Steps<'_> {
         let activity = take(&mut self.bytes) as Activity;
         let time = self.before.wrapping_add(unfolded(take(&mut self.bytes)));
         self.before = time;
-        let start = if self.with_start {
-            time.wrapping_sub(unfolded(take(&mut self.bytes)))
-        } else {
-            time
-        };
-        Some(Step {
-            activity,
-            time,
-            start,
-        })
+        let start =
+            if self.with_start { time.wrapping_sub(unfolded(take(&mut self.bytes))) } else { time };
+        Some(Step { activity, time, start })
     }
 }
 
@@ -230,19 +207,11 @@ mod tests {
             for (at, time) in times.into_iter().enumerate() {
                 let activity = [0, 127, 128, u32::MAX][at % 4];
                 let start = if with_start { 7 } else { time };
-                let step = Step {
-                    activity,
-                    time,
-                    start,
-                };
+                let step = Step { activity, time, start };
                 write(&mut bytes, step, before, with_start);
                 before = time;
             }
-            let steps = Steps {
-                bytes: &bytes,
-                before: 0,
-                with_start,
-            };
+            let steps = Steps { bytes: &bytes, before: 0, with_start };
             let read: Vec<_> = steps.map(|s| (s.activity, s.time, s.start)).collect();
             assert_eq!(read.len(), times.len());
             for (at, (activity, time, start)) in read.into_iter().enumerate() {

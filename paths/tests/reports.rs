@@ -58,9 +58,7 @@ fn cases(rows: &[Row]) -> Vec<Vec<(usize, i64)>> {
         cases.entry(*case).or_default().push((*activity, *time));
     }
     let mut cases: Vec<_> = cases.into_values().collect();
-    cases
-        .iter_mut()
-        .for_each(|case| case.sort_by_key(|event| event.1));
+    cases.iter_mut().for_each(|case| case.sort_by_key(|event| event.1));
     cases
 }
 
@@ -284,18 +282,12 @@ fn sessions_end_after_a_silence_and_stages_take_the_first_rule_that_fits() {
     assert_eq!(sessions["sessions_per_case_max"], 2);
     assert_eq!(sessions["duration"]["sum"], 2.0);
     let stages = make("stages", &rows, &query);
-    let transitions = json!([
-        ["begin", "money", 1],
-        ["money", "other", 1],
-        ["other", "__END__", 2],
-    ]);
+    let transitions =
+        json!([["begin", "money", 1], ["money", "other", 1], ["other", "__END__", 2],]);
     assert_eq!(stages["transitions"], transitions);
     assert_eq!(stages["visits"]["begin"]["sum"], 2.0);
     assert_eq!(stages["visits"]["money"]["sum"], 7.0);
-    let wrong = Query {
-        stages: Some(vec![rule("begin", "(")]),
-        ..Query::default()
-    };
+    let wrong = Query { stages: Some(vec![rule("begin", "(")]), ..Query::default() };
     let wrong = report::make("stages", &log(&rows), &wrong).unwrap_err();
     assert!(wrong.to_string().contains("unclosed group"), "{wrong}");
 }
@@ -324,9 +316,7 @@ fn compared(groups: [&[Vec<(usize, i64)>]; 2]) -> (Value, Value) {
     let follows = follows.iter();
     (
         activities.map(|(a, cases)| json!([a, cases])).collect(),
-        follows
-            .map(|((a, b), [times, cases])| json!([a, b, times, cases]))
-            .collect(),
+        follows.map(|((a, b), [times, cases])| json!([a, b, times, cases])).collect(),
     )
 }
 
@@ -375,22 +365,13 @@ fn a_difference_is_named_where_it_is_more_than_chance() {
         };
         log.add(&event).expect("no reserved name");
         if case % 2 == 0 && *time == 0 {
-            let event = Event {
-                activity: "first",
-                ..event
-            };
+            let event = Event { activity: "first", ..event };
             log.add(&event).expect("no reserved name");
         }
     }
-    let hidden = Query {
-        hide: vec!["fir*".to_owned()],
-        ..Query::default()
-    };
+    let hidden = Query { hide: vec!["fir*".to_owned()], ..Query::default() };
     let log = log.build();
-    assert_eq!(
-        report::make("summary", &log, &hidden).expect("a report")["activities"],
-        3
-    );
+    assert_eq!(report::make("summary", &log, &hidden).expect("a report")["activities"], 3);
     let found = report::make("compare", &log, &query).expect("a report");
     assert_eq!(found["cases"], json!([100, 100]));
     assert_eq!(found["goal"]["share"], json!([0.8, 0.4]));
@@ -399,21 +380,12 @@ fn a_difference_is_named_where_it_is_more_than_chance() {
         let rows = rows.as_array().expect("rows").iter();
         let rows = rows.filter(|row| row[differs] == true);
         rows.map(|row| {
-            keys.iter()
-                .map(|key| row[key].as_str().expect("a name"))
-                .collect::<Vec<_>>()
-                .join(" ")
+            keys.iter().map(|key| row[key].as_str().expect("a name")).collect::<Vec<_>>().join(" ")
         })
         .collect()
     };
-    assert_eq!(
-        named(&found["activities"], "differs", &["activity"]),
-        ["buy", "call", "first"]
-    );
-    assert_eq!(
-        named(&found["follows"], "wait_differs", &["from", "to"]),
-        ["call buy"]
-    );
+    assert_eq!(named(&found["activities"], "differs", &["activity"]), ["buy", "call", "first"]);
+    assert_eq!(named(&found["follows"], "wait_differs", &["from", "to"]), ["call buy"]);
     // This filter matches every case, so the second group is empty and nothing differs.
     let asked = json!({ "compare": { "group": { "duration_s": { "min": 0 } } } });
     let query: Query = serde_json::from_value(asked).expect("a query");
@@ -428,12 +400,7 @@ fn a_difference_within_chance_is_not_named() {
     for (group, buyers) in [("web", 54), ("shop", 50)] {
         for n in 0..100 {
             for (activity, time) in [(group, 0), (if n < buyers { "buy" } else { "leave" }, 1)] {
-                let event = Event {
-                    case: &format!("{group}{n}"),
-                    activity,
-                    time,
-                    start: None,
-                };
+                let event = Event { case: &format!("{group}{n}"), activity, time, start: None };
                 log.add(&event).expect("no reserved name");
             }
         }
@@ -451,12 +418,7 @@ fn a_table_has_the_periods_of_its_time_zone_and_one_place_for_the_rest() {
     let mut add = |case: &str, activity: &str, time: &str| {
         let time: jiff::Timestamp = time.parse().expect("a time");
         let time = time.as_microsecond();
-        let event = Event {
-            case,
-            activity,
-            time,
-            start: None,
-        };
+        let event = Event { case, activity, time, start: None };
         log.add(&event).expect("no reserved name");
     };
     add("ann", "ask", "2026-10-31T23:30:00Z"); // November in Amsterdam, a Sunday
@@ -480,28 +442,19 @@ fn a_table_has_the_periods_of_its_time_zone_and_one_place_for_the_rest() {
     let weeks: Vec<String> = (44..=52).map(|week| format!("2026-W{week}")).collect();
     assert_eq!(keys("week", "UTC"), weeks);
     assert_eq!(keys("quarter", "UTC"), ["2026-Q4"]);
-    assert_eq!(
-        keys("weekday", "Europe/Amsterdam"),
-        ["1", "2", "3", "4", "5", "6", "7"]
-    );
+    assert_eq!(keys("weekday", "Europe/Amsterdam"), ["1", "2", "3", "4", "5", "6", "7"]);
     let hours: Vec<String> = (0..=11).map(|hour| format!("{hour:02}")).collect();
     assert_eq!(keys("hour", "Europe/Amsterdam"), hours);
     let found = pivot(json!({ "rows": "activity" }));
     let rows = found["rows"].as_array().expect("rows");
     assert_eq!((rows.len(), &rows[0]["key"]), (201, &json!("ask")));
     let named: Vec<&Value> = rows[..200].iter().map(|row| &row["key"]).collect();
-    assert_eq!(
-        rows[200],
-        json!({ "key": null, "others": 7, "select": { "not": named } })
-    );
+    assert_eq!(rows[200], json!({ "key": null, "others": 7, "select": { "not": named } }));
     assert_eq!(found["table"][200]["all"]["times"], 7);
     assert_eq!(found["table"][200]["all"]["cases"], 1);
     let wrong = json!({ "pivot": { "rows": "activity", "time_zone": "Mars/Olympus" } });
     let error = serde_json::from_value::<Query>(wrong).expect_err("no zone");
-    assert!(
-        error.to_string().contains("expected a time zone"),
-        "{error}"
-    );
+    assert!(error.to_string().contains("expected a time zone"), "{error}");
 }
 
 #[test]
@@ -509,11 +462,7 @@ fn versions_of_a_journey_are_distinguished() {
     let mut log = LogBuilder::default();
     let number = log.activity("bought").expect("no reserved name");
     let mut rows = CaseRows::default();
-    rows.add(Step {
-        activity: number,
-        time: 0,
-        start: 0,
-    });
+    rows.add(Step { activity: number, time: 0, start: 0 });
     for (name, version) in [("ann", 2), ("bob", 10), ("cat", 2)] {
         let whose = CaseId {
             identifier: "email",
@@ -547,18 +496,9 @@ fn of_sixty_days(late: (u64, i64)) -> Log {
         let (called, hours) = if number < 2_650 { (6, 5) } else { late };
         // Vary consecutive customers, while keeping the proportion exact in every ten.
         let (turn, jitter) = (number * 7 % 10, (number * 13 % 60) as i64 * HOUR / 60);
-        let second = if turn < called {
-            "called"
-        } else {
-            "written to"
-        };
+        let second = if turn < called { "called" } else { "written to" };
         for (activity, time) in [("asked", time), (second, time + hours * HOUR + jitter)] {
-            let event = Event {
-                case: &number.to_string(),
-                activity,
-                time,
-                start: None,
-            };
+            let event = Event { case: &number.to_string(), activity, time, start: None };
             log.add(&event).expect("no reserved name");
         }
     }

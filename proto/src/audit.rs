@@ -44,10 +44,7 @@ fn netstrings<'a>(values: impl IntoIterator<Item = &'a String>) -> String {
 /// The number and name of each field, by the full name of its message.
 static FIELDS: LazyLock<HashMap<String, Vec<(u32, String)>>> = LazyLock::new(|| {
     let mut messages = HashMap::new();
-    for file in FileDescriptorSet::decode(BARE_DESCRIPTORS)
-        .unwrap_or_default()
-        .file
-    {
+    for file in FileDescriptorSet::decode(BARE_DESCRIPTORS).unwrap_or_default().file {
         for message in &file.message_type {
             let fields = message.field.iter();
             let fields = fields.map(|f| (f.number().unsigned_abs(), f.name().to_owned()));

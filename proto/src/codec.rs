@@ -174,9 +174,7 @@ fn invalid(field: String, description: String) -> Status {
 
 /// The path of the field and what is wrong with it, from prost's words: `…: Signal.id: SendRequest.signal: invalid …`.
 pub fn name(text: &str) -> (String, String) {
-    let text = text
-        .strip_prefix("failed to decode Protobuf message: ")
-        .unwrap_or(text);
+    let text = text.strip_prefix("failed to decode Protobuf message: ").unwrap_or(text);
     let mut path = Vec::new();
     let mut rest = text;
     while let Some((head, tail)) = rest.split_once(": ") {
@@ -191,10 +189,6 @@ pub fn name(text: &str) -> (String, String) {
     }
     // prost names the innermost first
     path.reverse();
-    let field = if path.is_empty() {
-        "message".to_owned()
-    } else {
-        path.join(".")
-    };
+    let field = if path.is_empty() { "message".to_owned() } else { path.join(".") };
     (field, format!("{rest}; expected a well-formed message"))
 }

@@ -64,11 +64,7 @@ impl RelayRefusal<'_> {
             _ => return None,
         };
         let (code, reply) = reply.split_once(' ')?;
-        Some(RelayRefusal {
-            of_recipient,
-            code: code.parse().ok()?,
-            reply,
-        })
+        Some(RelayRefusal { of_recipient, code: code.parse().ok()?, reply })
     }
 }
 
@@ -104,10 +100,7 @@ mod tests {
                 "a:7412 refused: node 3 was removed from the cluster; to rejoin under a new id, start it",
                 Some(PeerError::Removed),
             ),
-            (
-                "transfer to 2: messages are still being sent",
-                Some(PeerError::StillSending),
-            ),
+            ("transfer to 2: messages are still being sent", Some(PeerError::StillSending)),
             (
                 "shard 4 is still indexing its executions; try again, or allow more time",
                 Some(PeerError::Indexing),
@@ -124,20 +117,16 @@ mod tests {
 
     #[test]
     fn text_counts_only_without_a_code() {
-        let mut problem = v1::Problem {
-            message: "there is no template `a`".to_owned(),
-            ..Default::default()
-        };
+        let mut problem =
+            v1::Problem { message: "there is no template `a`".to_owned(), ..Default::default() };
         assert!(is_missing_template(&problem));
         problem.message = "reworded".to_owned();
         assert!(!is_missing_template(&problem));
         problem.set_code(v1::problem::Code::MissingTemplate);
         assert!(is_missing_template(&problem));
 
-        let mut way = v1::Way {
-            text: "a.b.c came too early, at noon".to_owned(),
-            ..Default::default()
-        };
+        let mut way =
+            v1::Way { text: "a.b.c came too early, at noon".to_owned(), ..Default::default() };
         assert!(came_too_early(&way, "a.b.c"));
         way.set_state(v1::way::State::Open);
         way.too_early.push("a.b.d".to_owned());

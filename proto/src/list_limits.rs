@@ -147,9 +147,7 @@ struct Schemas {
 static SCHEMAS: LazyLock<Schemas> = LazyLock::new(|| {
     let mut schemas = Schemas::default();
     // The build script encoded these descriptors, so they decode.
-    let files = FileDescriptorSet::decode(BARE_DESCRIPTORS)
-        .unwrap_or_default()
-        .file;
+    let files = FileDescriptorSet::decode(BARE_DESCRIPTORS).unwrap_or_default().file;
     for file in files.iter().filter(|file| file.package() == PUBLIC_PACKAGE) {
         schemas.add(&format!(".{PUBLIC_PACKAGE}"), &file.message_type);
     }

@@ -13,11 +13,7 @@ pub fn node_label(id: u64, name: &str) -> String {
 }
 
 fn id_and_name(id: u64, name: &str) -> String {
-    if name.is_empty() {
-        id.to_string()
-    } else {
-        format!("{id} ({name})")
-    }
+    if name.is_empty() { id.to_string() } else { format!("{id} ({name})") }
 }
 
 /// The names of a cluster's nodes, by ID. A node that is not among them is shown by its ID alone.
@@ -66,17 +62,11 @@ mod tests {
     #[test]
     fn a_node_is_shown_with_its_name_when_that_is_known() {
         let names = [(1, "oslo"), (2, "machine-3"), (3, "")];
-        let names: NodeNames = names
-            .map(|(id, name)| (id, name.to_owned()))
-            .into_iter()
-            .collect();
+        let names: NodeNames = names.map(|(id, name)| (id, name.to_owned())).into_iter().collect();
 
         assert_eq!(names.node(2), "node 2 (machine-3)");
         assert_eq!(names.node(3), "node 3");
         assert_eq!(names.nodes([1]), "node 1 (oslo)");
-        assert_eq!(
-            names.nodes([1, 2, 9]),
-            "nodes 1 (oslo), 2 (machine-3) and 9"
-        );
+        assert_eq!(names.nodes([1, 2, 9]), "nodes 1 (oslo), 2 (machine-3) and 9");
     }
 }

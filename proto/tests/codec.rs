@@ -19,9 +19,5 @@ fn bytes_that_are_no_message_are_refused_too() {
     let error = v1::SendRequest::decode(&[0xff, 0xff][..]).unwrap_err();
     let status = refuse(&error);
     assert_eq!(status.code(), tonic::Code::InvalidArgument);
-    assert!(
-        status.message().starts_with("message: "),
-        "{}",
-        status.message()
-    );
+    assert!(status.message().starts_with("message: "), "{}", status.message());
 }

@@ -38,13 +38,8 @@ pub fn render_email(text: &str, syntax: Syntax) -> Result<Vec<u8>, String> {
     };
     let (customer, base) = (crate::customer(), Base::default());
     let mut execution = preview::blank_execution(&customer, Time(0));
-    let vars = [
-        ("v", "<é & \"=?\n".to_owned()),
-        ("long", "word ".repeat(20_000)),
-    ];
-    execution
-        .vars
-        .extend(vars.map(|(name, text)| (name.to_owned(), Value::String(text))));
+    let vars = [("v", "<é & \"=?\n".to_owned()), ("long", "word ".repeat(20_000))];
+    execution.vars.extend(vars.map(|(name, text)| (name.to_owned(), Value::String(text))));
     let to = Recipient::new(&customer, &execution, &base, Time(0));
     preview::encode_sample(&template, layout.as_deref(), &to)
 }

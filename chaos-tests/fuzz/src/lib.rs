@@ -56,10 +56,7 @@ fn text(data: &[u8]) -> Option<&str> {
 }
 
 fn customer() -> Customer {
-    Customer::new(Identifier {
-        name: "id".to_owned(),
-        value: "1".to_owned(),
-    })
+    Customer::new(Identifier { name: "id".to_owned(), value: "1".to_owned() })
 }
 
 /// Compiles the input as a journey. Every error must have a line and a column. A journey that compiles is then run on a few
@@ -104,23 +101,14 @@ pub fn expression(data: &[u8]) {
     match Expression::parse(source) {
         Ok(expression) => {
             let customer = customer();
-            let scope = Scope {
-                signal: None,
-                customer: &customer,
-                execution: None,
-                now: Time(0),
-            };
+            let scope = Scope { signal: None, customer: &customer, execution: None, now: Time(0) };
             let whole = expression.holds(&Base::default(), &scope);
             let parts = expression.parts(&Base::default(), &scope);
             if whole == Ok(true) && !expression.any_part_is_enough() {
                 assert!(parts.iter().all(|p| p.state == Holds::Yes), "{parts:?}");
             }
         }
-        Err(refused) => assert!(
-            !refused.message.contains("please report"),
-            "{}",
-            refused.message
-        ),
+        Err(refused) => assert!(!refused.message.contains("please report"), "{}", refused.message),
     }
 }
 
@@ -130,12 +118,7 @@ pub fn template(data: &[u8]) {
     let parsed = [Syntax::Placeholders, Syntax::Liquid].map(|s| Template::parse_as(source, s));
     for template in parsed.into_iter().flatten() {
         let customer = customer();
-        let scope = Scope {
-            signal: None,
-            customer: &customer,
-            execution: None,
-            now: Time(0),
-        };
+        let scope = Scope { signal: None, customer: &customer, execution: None, now: Time(0) };
         let rendered = template.render(&Base::default(), &scope);
         if template.is_plain() {
             assert_eq!(rendered.as_deref(), Ok(source));
@@ -152,24 +135,14 @@ pub fn hook(data: &[u8]) {
         body: parts.next().unwrap_or_default().to_vec(),
         ..hooks::Request::default()
     };
-    let hook = v1::Hook {
-        name: "fuzz".to_owned(),
-        each: Some(String::new()),
-        ..v1::Hook::default()
-    };
+    let hook =
+        v1::Hook { name: "fuzz".to_owned(), each: Some(String::new()), ..v1::Hook::default() };
     let by_pointers = hooks::pointer_items(&hook, &request, "id");
     if let Ok(scope) = hooks::Scope::of(&request) {
         assert!(Value::from_json(scope.body().as_bytes()).is_ok());
-        assert!(!matches!(
-            by_pointers,
-            Err(hooks::Unreadable::Unsupported(_))
-        ));
+        assert!(!matches!(by_pointers, Err(hooks::Unreadable::Unsupported(_))));
     }
-    let source = hooks::segment::Source {
-        hook: &hook,
-        identity: None,
-        now: 0,
-    };
+    let source = hooks::segment::Source { hook: &hook, identity: None, now: 0 };
     let envelope = hooks::segment::Envelope::parse(&request.body);
     if let Ok(batch) = envelope.and_then(|envelope| envelope.items(source, None, "id")) {
         for event in batch.items.into_iter().filter_map(|item| item.event.ok()) {
@@ -208,10 +181,7 @@ pub fn mapping(data: &[u8]) {
 /// type.
 pub fn upload(data: &[u8]) {
     for name in ["log.csv", "log.json"] {
-        let mapping = v1::EventLogMapping {
-            time_zone: "UTC".to_owned(),
-            ..Default::default()
-        };
+        let mapping = v1::EventLogMapping { time_zone: "UTC".to_owned(), ..Default::default() };
         let file = LogUpload::new(name, Bytes::copy_from_slice(data));
         let Ok(mut reader) =
             file.open(mapping, true, TypeNames::default(), &mut Default::default())
@@ -236,10 +206,7 @@ pub fn logs(data: &[u8]) {
         // The first round trips may drop empty values and duplicate events, so only the later ones are compared.
         let twice = written(format, &events(format == LogFormat::Xes, &once));
         let again = written(format, &events(format == LogFormat::Xes, &twice));
-        assert_eq!(
-            String::from_utf8_lossy(&again),
-            String::from_utf8_lossy(&twice)
-        );
+        assert_eq!(String::from_utf8_lossy(&again), String::from_utf8_lossy(&twice));
     }
 }
 
@@ -254,11 +221,7 @@ fn events(xes: bool, log: &[u8]) -> Vec<Event> {
     };
     if let Err(ObjectTypeError::Several(types)) = objects.choose(None) {
         let most = Some(types[0].name.as_str());
-        assert_eq!(
-            objects.choose(most),
-            Ok(()),
-            "a type that is listed can be chosen"
-        );
+        assert_eq!(objects.choose(most), Ok(()), "a type that is listed can be chosen");
     }
     let mut log = Ocel::new(log, objects);
     std::iter::from_fn(|| log.next_event().ok().flatten()).collect()

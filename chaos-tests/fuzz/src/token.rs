@@ -41,10 +41,7 @@ fn sign_and_verify(header: &str, claims: &str) {
         return;
     };
     assert!(!token.header.contains_key("crit"));
-    assert_eq!(
-        token.is_signed_with_secret(SECRET),
-        token.algorithm() == "HS256"
-    );
+    assert_eq!(token.is_signed_with_secret(SECRET), token.algorithm() == "HS256");
     if token.check_lifetime(NOW, SKEW).is_ok() {
         let time = |name: &str| token.claims.get(name).and_then(Value::as_f64);
         assert!(time("exp").is_some_and(|expires| expires >= NOW - SKEW));

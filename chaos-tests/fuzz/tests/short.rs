@@ -65,11 +65,7 @@ fn every_target_survives_its_seeds_and_their_mutations() {
                     slip(&mut bytes, other, &mut dice);
                 }
                 let taken = std::panic::catch_unwind(|| target(&bytes));
-                assert!(
-                    taken.is_ok(),
-                    "{} after slip {n}: {bytes:?}",
-                    file.display()
-                );
+                assert!(taken.is_ok(), "{} after slip {n}: {bytes:?}", file.display());
             }
         }
     }

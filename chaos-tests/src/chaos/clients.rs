@@ -20,11 +20,8 @@ use tokio::task::JoinSet;
 /// How many acknowledged signals are kept for resending.
 const REMEMBERED: usize = 2_000;
 /// The deadlines of calls during a chaos run. Some are meant to expire.
-const DEADLINES: [Duration; 3] = [
-    Duration::from_millis(1_500),
-    Duration::from_secs(4),
-    Duration::from_secs(10),
-];
+const DEADLINES: [Duration; 3] =
+    [Duration::from_millis(1_500), Duration::from_secs(4), Duration::from_secs(10)];
 /// The deadline of calls once the faults have ended.
 pub const PATIENT: Duration = Duration::from_secs(30);
 
@@ -47,10 +44,7 @@ pub fn journey(version: u32) -> String {
         })
         .collect::<String>()
     };
-    let entries: String = KINDS
-        .iter()
-        .map(|(kind, _)| format!("  - on: {kind}\n"))
-        .collect();
+    let entries: String = KINDS.iter().map(|(kind, _)| format!("  - on: {kind}\n")).collect();
     let mut text =
         format!("journey: {JOURNEY}\ntitle: Version {version}\nentry:\n{entries}stages:\n");
     for stage in ["here", "there", "again", "called", "waiting"] {
@@ -70,13 +64,8 @@ pub fn journey(version: u32) -> String {
 }
 
 /// The signal types and their weights.
-const KINDS: [(&str, u32); 5] = [
-    ("c.here", 35),
-    ("c.there", 35),
-    ("c.call", 12),
-    ("c.wait", 13),
-    ("c.end", 5),
-];
+const KINDS: [(&str, u32); 5] =
+    [("c.here", 35), ("c.there", 35), ("c.call", 12), ("c.wait", 13), ("c.end", 5)];
 
 /// A customer's identifier. The values cover several scripts and special characters.
 fn name(number: usize) -> Identifier {
@@ -181,22 +170,14 @@ impl Shared {
         let saw = match read.await {
             Ok(answer) => {
                 let index = answer.position.map_or(0, |p| p.index);
-                let place = answer.execution.map(|e| ExecutionRead {
-                    run: e.run,
-                    events: e.events,
-                });
+                let place =
+                    answer.execution.map(|e| ExecutionRead { run: e.run, events: e.events });
                 Ok((place.unwrap_or_default(), index))
             }
             Err(error) if error.is_not_found() => Ok((ExecutionRead::default(), 0)),
             Err(error) => Err(error.to_string()),
         };
-        let look = CustomerRead {
-            customer,
-            client: which,
-            begun,
-            ended: self.now(),
-            saw,
-        };
+        let look = CustomerRead { customer, client: which, begun, ended: self.now(), saw };
         locked(&self.history).looks.push(look);
     }
 }
@@ -239,9 +220,7 @@ impl Clients {
         let mut workers = JoinSet::new();
         let pause = Duration::from_secs_f64(load.workers as f64 / load.rate.max(0.1));
         for number in 0..load.workers {
-            let own = (0..load.customers.max(1))
-                .map(|_| (shared.newcomer(), 0))
-                .collect();
+            let own = (0..load.customers.max(1)).map(|_| (shared.newcomer(), 0)).collect();
             let worker = Worker {
                 shared: shared.clone(),
                 which: number % servers.len().max(1),
@@ -266,10 +245,7 @@ impl Clients {
     pub fn answered(&self) -> usize {
         let history = locked(&self.shared.history);
         let looks = history.looks.iter().filter(|l| l.saw.is_ok()).count();
-        let receipts = history
-            .attempts
-            .iter()
-            .filter(|a| a.answer.recorded().is_some());
+        let receipts = history.attempts.iter().filter(|a| a.answer.recorded().is_some());
         receipts.count() + looks
     }
 
@@ -367,9 +343,7 @@ impl Worker {
         let of = self.own_customer();
         let (customer, signal) = self.signal(of);
         let client = self.shared.client(self.which, &mut self.chance);
-        let sent = self
-            .shared
-            .send(self.which, client, customer, signal.clone(), false);
+        let sent = self.shared.send(self.which, client, customer, signal.clone(), false);
         let answer = sent.await.await;
         // Resend half of the signals with an unknown outcome, through a random client.
         if matches!(answer, Answer::Unknown(_)) && self.chance.random_ratio(1, 2) {
@@ -386,9 +360,7 @@ impl Worker {
         let mut answers = Vec::new();
         for _ in 0..self.chance.random_range(2..5) {
             let (customer, signal) = self.signal(of);
-            let sent = self
-                .shared
-                .send(self.which, client.clone(), customer, signal, false);
+            let sent = self.shared.send(self.which, client.clone(), customer, signal, false);
             answers.push(sent.await);
         }
         futures::future::join_all(answers).await;
@@ -399,9 +371,7 @@ impl Worker {
         let of = self.own_customer();
         let (customer, signal) = self.signal(of);
         let client = self.shared.client(self.which, &mut self.chance);
-        let one = self
-            .shared
-            .send(self.which, client, customer, signal.clone(), false);
+        let one = self.shared.send(self.which, client, customer, signal.clone(), false);
         let one = one.await;
         let (which, client) = self.any_client();
         let other = self.shared.send(which, client, customer, signal, false);

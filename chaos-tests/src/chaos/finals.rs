@@ -25,10 +25,7 @@ pub async fn read(
     patience: Duration,
 ) -> Result<Finals> {
     let deadline = Instant::now() + patience;
-    let mut finals = Finals {
-        ahead: crate::faults::micros(ahead),
-        ..Finals::default()
-    };
+    let mut finals = Finals { ahead: crate::faults::micros(ahead), ..Finals::default() };
     let mut open: Vec<usize> = (0..history.customers.len()).collect();
     loop {
         let read = stream::iter(open.clone()).map(|customer| async move {

@@ -39,10 +39,7 @@ impl Nemesis {
             self.watch.these(&self.cluster);
             self.whole().await?;
         }
-        Ok((
-            format!("all {} nodes", members.len()),
-            "each ended well and came back".into(),
-        ))
+        Ok((format!("all {} nodes", members.len()), "each ended well and came back".into()))
     }
 
     async fn drain(&mut self, draw: &Draw) -> Result<(String, String)> {
@@ -51,10 +48,7 @@ impl Nemesis {
         self.cluster.whole(self.members.len() - 1).await?;
         self.cluster.activate(place).await?;
         self.whole().await?;
-        Ok((
-            self.named(place),
-            "gave all away, and took its part again".into(),
-        ))
+        Ok((self.named(place), "gave all away, and took its part again".into()))
     }
 
     async fn joins(&mut self) -> Result<usize> {
@@ -69,10 +63,7 @@ impl Nemesis {
     /// Removes a node. One time in three, another node is killed during the removal.
     async fn leaves(&mut self, draw: &Draw) -> Result<(usize, String)> {
         let old = self.pick(draw.who)?;
-        let change = self
-            .cluster
-            .apply(vec![remove(self.cluster.id(old))])
-            .await?;
+        let change = self.cluster.apply(vec![remove(self.cluster.id(old))]).await?;
         let mut meanwhile = String::new();
         if draw.how.is_multiple_of(3) {
             let other = self.pick(draw.other)?;
@@ -102,11 +93,7 @@ impl Nemesis {
             (self.joins().await?, old, meanwhile, "after")
         };
         Ok((
-            format!(
-                "{} joins, {order} {} leaves{meanwhile}",
-                self.named(new),
-                self.named(old)
-            ),
+            format!("{} joins, {order} {} leaves{meanwhile}", self.named(new), self.named(old)),
             "whole".into(),
         ))
     }
@@ -119,10 +106,7 @@ impl Nemesis {
         let (what, says): (String, &[&str]) = if kind == Kind::DiskFull {
             let room = draw.how % (64 << 10);
             faults.room(Some(room))?;
-            (
-                format!("{}, {room} bytes left", self.named(place)),
-                &["the disk is full"],
-            )
+            (format!("{}, {room} bytes left", self.named(place)), &["the disk is full"])
         } else {
             faults.sync_fails(true)?;
             // A failure in the Raft log mentions "sync", whereas one in the history store has only the OS error text.
@@ -146,12 +130,8 @@ impl Nemesis {
                 format!("ended with {status}: {words}")
             }
             Err(error) => {
-                let text = format!(
-                    "{}: {} goes on: {}",
-                    kind.words(),
-                    self.named(place),
-                    brief(&error)
-                );
+                let text =
+                    format!("{}: {} goes on: {}", kind.words(), self.named(place), brief(&error));
                 self.finds(About::Liveness, text);
                 self.cluster.kill(place)?;
                 "went on, and was killed".into()
@@ -166,9 +146,7 @@ impl Nemesis {
                 kind.words()
             );
             self.finds(About::Liveness, text);
-            return self
-                .replace(place, what, "did not come back, and was replaced")
-                .await;
+            return self.replace(place, what, "did not come back, and was replaced").await;
         }
         self.cluster.there(place).await?;
         Ok((what, came))
@@ -202,9 +180,7 @@ impl Nemesis {
                             format!("damaged file: {what}: it serves, and: {error}"),
                         );
                         self.cluster.kill(place)?;
-                        return self
-                            .replace(place, what, "was not whole, and was replaced")
-                            .await;
+                        return self.replace(place, what, "was not whole, and was replaced").await;
                     }
                     self.cluster.verify().await?;
                     match self.reported_damage(place).await {
@@ -287,9 +263,7 @@ fn damage(data: &Path, draw: &Draw) -> Result<String> {
     // Choose the store first, so that one with many small files does not crowd out the others.
     let kind = |path: &PathBuf| {
         let below = path.strip_prefix(data).ok();
-        below
-            .and_then(|p| p.components().next())
-            .map(|c| c.as_os_str().to_owned())
+        below.and_then(|p| p.components().next()).map(|c| c.as_os_str().to_owned())
     };
     let mut kinds: Vec<_> = files.iter().map(kind).collect();
     kinds.dedup();
@@ -300,9 +274,7 @@ fn damage(data: &Path, draw: &Draw) -> Result<String> {
         .get(spread as usize % of_kind.len().max(1))
         .context("there is no file to damage")?;
     let mut bytes = std::fs::read(path)?;
-    let place = (spread as usize)
-        .checked_rem(bytes.len())
-        .unwrap_or_default();
+    let place = (spread as usize).checked_rem(bytes.len()).unwrap_or_default();
     let how = match (draw.how / 2) % 4 {
         _ if bytes.is_empty() => None,
         // Tiny files are not truncated, because a prefix of an ID could be another valid ID.
@@ -321,11 +293,7 @@ fn damage(data: &Path, draw: &Draw) -> Result<String> {
             Some(format!("byte {place} turned over"))
         }
     };
-    let shown = path
-        .strip_prefix(data)
-        .unwrap_or(path)
-        .display()
-        .to_string();
+    let shown = path.strip_prefix(data).unwrap_or(path).display().to_string();
     let Some(how) = how else {
         std::fs::remove_file(path)?;
         return Ok(format!("{shown} is gone"));
@@ -341,12 +309,7 @@ mod tests {
 
     #[test]
     fn one_file_is_damaged_and_the_lock_is_not() -> Result<()> {
-        let whole = [
-            ("node-id", 2),
-            ("lock", 1),
-            ("log/1.raftlog", 10_000),
-            ("history/x/2", 100),
-        ];
+        let whole = [("node-id", 2), ("lock", 1), ("log/1.raftlog", 10_000), ("history/x/2", 100)];
         for draw in 0..200_u32 {
             let folder = tempfile::tempdir()?;
             for (name, size) in whole {
@@ -365,10 +328,7 @@ mod tests {
                 std::fs::read(folder.path().join(name)).ok() != Some(vec![7; *size])
             });
             let differ: Vec<&str> = differ.map(|(name, _)| *name).collect();
-            assert!(
-                differ.len() == 1 && outcome.starts_with(differ[0]),
-                "{outcome}: {differ:?}"
-            );
+            assert!(differ.len() == 1 && outcome.starts_with(differ[0]), "{outcome}: {differ:?}");
             assert_ne!(differ[0], "lock");
         }
         Ok(())

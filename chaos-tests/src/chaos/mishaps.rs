@@ -14,12 +14,8 @@ impl Nemesis {
         self.cluster.kill(place)?;
         self.cluster.node_mut(place).lose_disk(Vec::new())?;
         self.cluster.begin_again(place)?;
-        self.cluster
-            .node_mut(place)
-            .is_refused("a second cluster")
-            .await?;
-        self.replace(place, self.named(place), "refused, and joined again")
-            .await
+        self.cluster.node_mut(place).is_refused("a second cluster").await?;
+        self.replace(place, self.named(place), "refused, and joined again").await
     }
 
     /// Starts a copy of a node, first alongside the original and then instead of it. Both must be refused.
@@ -31,16 +27,10 @@ impl Nemesis {
         self.whole().await?;
         copy.is_refused("copy").await?;
         self.cluster.kill(place)?;
-        let (original, data) = (
-            self.cluster.node(place).copy()?,
-            self.cluster.node(place).data(),
-        );
+        let (original, data) = (self.cluster.node(place).copy()?, self.cluster.node(place).data());
         copy_folder(&copy.data(), &data)?;
         self.cluster.begin_again(place)?;
-        self.cluster
-            .node_mut(place)
-            .is_refused("older copy")
-            .await?;
+        self.cluster.node_mut(place).is_refused("older copy").await?;
         copy_folder(&original.data(), &data)?;
         self.cluster.again(place).await?;
         Ok((self.named(place), "refused both times".into()))
@@ -67,18 +57,8 @@ impl Nemesis {
 
     /// Takes an incremental backup, restores it into a suspended cluster and compares the hashes.
     pub(super) async fn restore(&mut self) -> Result<(String, String)> {
-        let place = self
-            .cluster
-            .node(0)
-            .scratch()
-            .join("backups")
-            .display()
-            .to_string();
-        let backup = self
-            .cluster
-            .commands()
-            .json(&["backup", "now", "--to", &place])
-            .await?;
+        let place = self.cluster.node(0).scratch().join("backups").display().to_string();
+        let backup = self.cluster.commands().json(&["backup", "now", "--to", &place]).await?;
         let (server, _) = restored(&place, Setup::default()).await?;
         has_hashes_of(&server, &backup).await?;
         Ok((

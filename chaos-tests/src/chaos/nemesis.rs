@@ -34,13 +34,8 @@ pub struct Finding {
 /// Formats an error without the nodes' logs, which are kept in their directories.
 pub fn brief(error: &anyhow::Error) -> String {
     let whole = format!("{error:#}");
-    let lines = whole
-        .lines()
-        .filter(|l| !l.starts_with("  | ") && !l.starts_with("place "));
-    lines
-        .filter(|l| !l.is_empty())
-        .collect::<Vec<_>>()
-        .join(" ")
+    let lines = whole.lines().filter(|l| !l.starts_with("  | ") && !l.starts_with("place "));
+    lines.filter(|l| !l.is_empty()).collect::<Vec<_>>().join(" ")
 }
 
 /// A fault that was injected.
@@ -143,19 +138,9 @@ impl Nemesis {
         for (kind, what, came) in outcomes {
             if self.verbose {
                 let came: String = came.chars().take(300).collect();
-                eprintln!(
-                    "{:>7.1} s  {}: {what}: {came}",
-                    at.as_secs_f64(),
-                    kind.words()
-                );
+                eprintln!("{:>7.1} s  {}: {what}: {came}", at.as_secs_f64(), kind.words());
             }
-            self.injected.push(Injected {
-                at,
-                took,
-                kind,
-                what,
-                came,
-            });
+            self.injected.push(Injected { at, took, kind, what, came });
         }
         if let Some(error) = failed {
             return Err(error.context(step.kind.words()));
@@ -171,10 +156,9 @@ impl Nemesis {
             let undone = match one {
                 Undo::Start(place) => self.cluster.begin_again(place),
                 Undo::Resume(place) => self.cluster.node(place).resume(),
-                Undo::Disk(place) => self
-                    .cluster
-                    .faults(place)
-                    .and_then(|f| f.sync_takes(Duration::ZERO)),
+                Undo::Disk(place) => {
+                    self.cluster.faults(place).and_then(|f| f.sync_takes(Duration::ZERO))
+                }
                 Undo::Links => self.cluster.links().map(Links::heal),
                 Undo::Clock(place) => self.cluster.faults(place).and_then(|f| f.wrong_clock(0)),
             };
@@ -192,10 +176,7 @@ impl Nemesis {
         if self.cluster.node(place).runs() && !self.cluster.lives(place) {
             let status = self.cluster.ended(place).await?;
             let words = self.cluster.last_error(place, 0).await?;
-            let text = format!(
-                "{} ended by itself with {status}: {words}",
-                self.name(place)
-            );
+            let text = format!("{} ended by itself with {status}: {words}", self.name(place));
             self.finds(About::Liveness, text);
         }
         // The node has exited, or a failed step left it stopped.
@@ -241,10 +222,7 @@ impl Nemesis {
                 };
                 self.cluster.kill(place)?;
                 undo.push(Undo::Start(place));
-                (
-                    format!("{}, started again after {lasts}", self.name(place)),
-                    "came back".into(),
-                )
+                (format!("{}, started again after {lasts}", self.name(place)), "came back".into())
             }
             Kind::Standstill => {
                 let Some(place) = self.next_target(draw.who) else {
@@ -252,10 +230,7 @@ impl Nemesis {
                 };
                 self.cluster.node(place).pause()?;
                 undo.push(Undo::Resume(place));
-                (
-                    format!("{} for {lasts}", self.name(place)),
-                    "went on".into(),
-                )
+                (format!("{} for {lasts}", self.name(place)), "went on".into())
             }
             Kind::Apart | Kind::OneWay | Kind::Bridge => {
                 let (words, directions) = self.directions(kind, draw);
@@ -267,10 +242,7 @@ impl Nemesis {
                 let (words, directions) = self.directions(Kind::OneWay, draw);
                 self.cluster.links()?.block(directions);
                 undo.push(Undo::Links);
-                (
-                    format!("{words}, except for responses, for {lasts}"),
-                    healed,
-                )
+                (format!("{words}, except for responses, for {lasts}"), healed)
             }
             Kind::DiskStalls => {
                 let Some(place) = self.next_target(draw.who) else {
@@ -286,11 +258,7 @@ impl Nemesis {
                 };
                 let most = CLOCK_STEP.as_millis() as u32 - 3_000;
                 let millis = 3_000 + i64::from(draw.other % most);
-                let millis = if draw.how.is_multiple_of(2) {
-                    millis
-                } else {
-                    -millis
-                };
+                let millis = if draw.how.is_multiple_of(2) { millis } else { -millis };
                 self.cluster.faults(place)?.wrong_clock(millis * 1_000)?;
                 undo.push(Undo::Clock(place));
                 let step = millis as f64 / 1e3;
@@ -311,16 +279,11 @@ impl Nemesis {
         let count = all.len().max(1);
         all.rotate_left(draw.who as usize % count);
         let ids = |places: &[usize]| {
-            let ids: Vec<String> = places
-                .iter()
-                .map(|p| self.cluster.id(*p).to_string())
-                .collect();
+            let ids: Vec<String> = places.iter().map(|p| self.cluster.id(*p).to_string()).collect();
             ids.join(", ")
         };
         let across = |one: &[usize], other: &[usize]| -> Vec<Direction> {
-            one.iter()
-                .flat_map(|a| other.iter().map(|b| (*a, *b)))
-                .collect()
+            one.iter().flat_map(|a| other.iter().map(|b| (*a, *b))).collect()
         };
         let both =
             |one: &[usize], other: &[usize]| [across(one, other), across(other, one)].concat();
@@ -328,35 +291,22 @@ impl Nemesis {
             Kind::Bridge => {
                 let (bridge, rest) = all.split_at(1);
                 let (one, other) = rest.split_at(rest.len() / 2);
-                let words = format!(
-                    "nodes {} | {}, both see {}",
-                    ids(one),
-                    ids(other),
-                    ids(bridge)
-                );
+                let words =
+                    format!("nodes {} | {}, both see {}", ids(one), ids(other), ids(bridge));
                 (words, both(one, other))
             }
             Kind::OneWay => {
                 let (one, rest) = all.split_at(1);
                 if draw.how.is_multiple_of(2) {
-                    (
-                        format!("no node hears node {}", ids(one)),
-                        across(one, rest),
-                    )
+                    (format!("no node hears node {}", ids(one)), across(one, rest))
                 } else {
-                    (
-                        format!("node {} hears no other", ids(one)),
-                        across(rest, one),
-                    )
+                    (format!("node {} hears no other", ids(one)), across(rest, one))
                 }
             }
             _ => {
                 // The first side has at most half of the nodes.
                 let (one, rest) = all.split_at(1 + draw.how as usize % (count / 2).max(1));
-                (
-                    format!("nodes {} | {}", ids(one), ids(rest)),
-                    both(one, rest),
-                )
+                (format!("nodes {} | {}", ids(one), ids(rest)), both(one, rest))
             }
         }
     }
@@ -368,12 +318,8 @@ impl Nemesis {
                 .shards
                 .get(draw.other as usize % status.shards.len().max(1))
                 .context("there are no shards")?;
-            let others: Vec<u64> = shard
-                .voters
-                .iter()
-                .copied()
-                .filter(|n| *n != shard.owner)
-                .collect();
+            let others: Vec<u64> =
+                shard.voters.iter().copied().filter(|n| *n != shard.owner).collect();
             let to = *others
                 .get(draw.who as usize % others.len().max(1))
                 .context("it has no other voter")?;
@@ -398,10 +344,9 @@ impl Nemesis {
         let published = client.publish(&journey(self.version), "nemesis").await;
         let came = match published {
             Ok(answer) if answer.live => format!("version {} is live", answer.version),
-            Ok(answer) => format!(
-                "version {} is not live yet: {:?}",
-                answer.version, answer.lagging
-            ),
+            Ok(answer) => {
+                format!("version {} is not live yet: {:?}", answer.version, answer.lagging)
+            }
             Err(error) => format!("no answer: {error}"),
         };
         Ok((format!("text {}", self.version), came))
@@ -413,11 +358,7 @@ impl Nemesis {
         let client = self.cluster.client()?;
         let answer = client.publish(&journey(self.version), "nemesis").await?;
         if !answer.live {
-            bail!(
-                "version {} is not live: {:?}",
-                answer.version,
-                answer.lagging
-            );
+            bail!("version {} is not live: {:?}", answer.version, answer.lagging);
         }
         Ok(())
     }

@@ -120,13 +120,8 @@ impl Kind {
 }
 
 /// The faults that can be injected while another fault is active.
-const BESIDE: [Kind; 5] = [
-    Kind::Kill,
-    Kind::Standstill,
-    Kind::ClockStep,
-    Kind::Transfer,
-    Kind::Publish,
-];
+const BESIDE: [Kind; 5] =
+    [Kind::Kill, Kind::Standstill, Kind::ClockStep, Kind::Transfer, Kind::Publish];
 
 /// The random parameters of one fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -161,11 +156,7 @@ pub struct Schedule {
 
 impl Schedule {
     pub fn of(seed: u64, kinds: &[Kind]) -> Schedule {
-        Schedule {
-            chance: chance::of(seed),
-            kinds: kinds.to_vec(),
-            deck: Vec::new(),
-        }
+        Schedule { chance: chance::of(seed), kinds: kinds.to_vec(), deck: Vec::new() }
     }
 
     fn draw(&mut self, kind: Kind) -> Draw {
@@ -199,12 +190,7 @@ impl Iterator for Schedule {
         let also = self.draw(other);
         let wanted =
             kind.is_light() && self.kinds.contains(&other) && self.chance.random_ratio(1, 3);
-        Some(Step {
-            pause,
-            kind,
-            draw,
-            beside: wanted.then_some((other, also)),
-        })
+        Some(Step { pause, kind, draw, beside: wanted.then_some((other, also)) })
     }
 }
 
@@ -215,11 +201,8 @@ mod tests {
 
     #[test]
     fn a_schedule_is_reproducible_and_covers_every_fault() {
-        let steps = |seed| {
-            Schedule::of(seed, &Kind::ALL)
-                .take(3 * Kind::ALL.len())
-                .collect::<Vec<_>>()
-        };
+        let steps =
+            |seed| Schedule::of(seed, &Kind::ALL).take(3 * Kind::ALL.len()).collect::<Vec<_>>();
         assert_eq!(steps(7), steps(7));
         assert_ne!(steps(7), steps(8));
         for round in steps(7).chunks(Kind::ALL.len()) {

@@ -17,12 +17,8 @@ const SHOWN: usize = 20;
 const LETTERS: usize = 400;
 
 fn short(text: &str, letters: usize) -> String {
-    let mut short: String = text
-        .replace('\n', " ")
-        .replace('|', "\\|")
-        .chars()
-        .take(letters)
-        .collect();
+    let mut short: String =
+        text.replace('\n', " ").replace('|', "\\|").chars().take(letters).collect();
     if text.chars().count() > letters {
         short.push('…');
     }
@@ -53,11 +49,7 @@ fn write_report(
     commit: &str,
 ) -> std::fmt::Result {
     let history = &outcome.history;
-    let build = if cfg!(debug_assertions) {
-        "debug"
-    } else {
-        "release"
-    };
+    let build = if cfg!(debug_assertions) { "debug" } else { "release" };
     writeln!(text, "# Chaos run: {}\n", verdict(outcome))?;
     writeln!(
         text,
@@ -82,56 +74,31 @@ fn write_report(
     writeln!(text, "\n## What was seen\n")?;
     answers(text, history)?;
     match outcome.healed {
-        Some(healed) => writeln!(
-            text,
-            "\nWhole {:.1} s after the last step.",
-            healed.as_secs_f64()
-        )?,
+        Some(healed) => {
+            writeln!(text, "\nWhole {:.1} s after the last step.", healed.as_secs_f64())?
+        }
         None => writeln!(text, "\nNot whole after the last step.")?,
     }
-    writeln!(
-        text,
-        "Decisions that came too late and were ignored: {}.\n",
-        outcome.ignored
-    )?;
-    writeln!(
-        text,
-        "| promise | held against | broken |\n| --- | --- | --- |"
-    )?;
+    writeln!(text, "Decisions that came too late and were ignored: {}.\n", outcome.ignored)?;
+    writeln!(text, "| promise | held against | broken |\n| --- | --- | --- |")?;
     for checked in outcome.safety.iter().chain(&outcome.liveness) {
-        let Checked {
-            promise,
-            looked_at,
-            broken,
-        } = checked;
+        let Checked { promise, looked_at, broken } = checked;
         writeln!(text, "| {promise} | {looked_at} | {} |", broken.len())?;
     }
     if outcome.worst().is_some() {
         writeln!(text, "\n## What is broken\n")?;
         for finding in &outcome.findings {
-            writeln!(
-                text,
-                "- {:?}: {}",
-                finding.about,
-                short(&finding.text, 10 * LETTERS)
-            )?;
+            writeln!(text, "- {:?}: {}", finding.about, short(&finding.text, 10 * LETTERS))?;
         }
         for checked in outcome.safety.iter().chain(&outcome.liveness) {
             for one in checked.broken.iter().take(SHOWN) {
                 writeln!(text, "- {}", short(one, 10 * LETTERS))?;
             }
             if checked.broken.len() > SHOWN {
-                writeln!(
-                    text,
-                    "- and {} more of this promise",
-                    checked.broken.len() - SHOWN
-                )?;
+                writeln!(text, "- and {} more of this promise", checked.broken.len() - SHOWN)?;
             }
         }
-        writeln!(
-            text,
-            "\nThe nodes' folders, and `history.txt` in the first:\n"
-        )?;
+        writeln!(text, "\nThe nodes' folders, and `history.txt` in the first:\n")?;
         for folder in &outcome.evidence {
             writeln!(text, "- `{}`", folder.display())?;
         }
@@ -160,9 +127,8 @@ fn answers(text: &mut String, history: &History) -> std::fmt::Result {
     let count =
         |which: fn(&Answer) -> bool| history.attempts.iter().filter(|a| which(&a.answer)).count();
     let signals = history.by_signal();
-    let acknowledged = signals
-        .values()
-        .filter(|of| of.iter().any(|a| a.answer.recorded().is_some()));
+    let acknowledged =
+        signals.values().filter(|of| of.iter().any(|a| a.answer.recorded().is_some()));
     let duplicates = count(|t| t.recorded().is_some_and(|r| r.duplicate));
     let looks = history.looks.iter().filter(|l| l.saw.is_ok()).count();
     writeln!(

@@ -43,11 +43,7 @@ impl Watch {
                 tokio::time::sleep(AGAIN).await;
             }
         });
-        Watch {
-            inner,
-            begun,
-            looking,
-        }
+        Watch { inner, begun, looking }
     }
 
     /// Replaces the sampled nodes with those that are running now.
@@ -56,11 +52,7 @@ impl Watch {
             let node = cluster.node(place);
             Some((place, (node.addresses().http, node.process()?)))
         });
-        let mut addresses = self
-            .inner
-            .addresses
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner);
+        let mut addresses = self.inner.addresses.lock().unwrap_or_else(PoisonError::into_inner);
         *addresses = running.collect();
     }
 
@@ -70,38 +62,26 @@ impl Watch {
     }
 
     pub fn seen(&self) -> Vec<Sample> {
-        let samples = self
-            .inner
-            .samples
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner);
+        let samples = self.inner.samples.lock().unwrap_or_else(PoisonError::into_inner);
         samples.clone()
     }
 }
 
 impl Inner {
     async fn look(&self, begun: Instant) {
-        let addresses = self
-            .addresses
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .clone();
-        let asked = addresses
-            .into_iter()
-            .map(|(place, (address, process))| async move {
-                // The node may be paused or dead.
-                let (_, text) = tokio::time::timeout(AGAIN * 2, ask(address, "/metrics"))
-                    .await
-                    .ok()?
-                    .ok()?;
-                Some(Sample {
-                    place,
-                    process,
-                    at: u64::try_from(begun.elapsed().as_micros()).unwrap_or(u64::MAX),
-                    conflicts: value(&text, "owner_conflicts")?,
-                    ignored: value(&text, "decisions_ignored")?,
-                })
-            });
+        let addresses = self.addresses.lock().unwrap_or_else(PoisonError::into_inner).clone();
+        let asked = addresses.into_iter().map(|(place, (address, process))| async move {
+            // The node may be paused or dead.
+            let (_, text) =
+                tokio::time::timeout(AGAIN * 2, ask(address, "/metrics")).await.ok()?.ok()?;
+            Some(Sample {
+                place,
+                process,
+                at: u64::try_from(begun.elapsed().as_micros()).unwrap_or(u64::MAX),
+                conflicts: value(&text, "owner_conflicts")?,
+                ignored: value(&text, "decisions_ignored")?,
+            })
+        });
         let seen = futures::future::join_all(asked).await;
         let mut samples = self.samples.lock().unwrap_or_else(PoisonError::into_inner);
         samples.extend(seen.into_iter().flatten());

@@ -41,17 +41,12 @@ impl Cluster {
     pub async fn history_damage(&self, place: usize) -> Result<Option<String>> {
         until("the history is verified", WHOLE, async || {
             let (_, metrics) = self.node(place).http("/metrics").await?;
-            Ok(metrics
-                .contains("\nsojourn_history_checks_total 1\n")
-                .then_some(()))
+            Ok(metrics.contains("\nsojourn_history_checks_total 1\n").then_some(()))
         })
         .await?;
         let mut nodes = self.status(place).await?.nodes.into_iter();
-        let own = nodes.find(|node| {
-            node.info
-                .as_ref()
-                .is_some_and(|info| info.id == self.id(place))
-        });
+        let own =
+            nodes.find(|node| node.info.as_ref().is_some_and(|info| info.id == self.id(place)));
         let damage = own.context("the node does not list itself")?.history_damage;
         Ok((!damage.is_empty()).then_some(damage))
     }
@@ -118,9 +113,7 @@ impl Cluster {
 
     /// Reactivates a drained node, and waits for the change to finish.
     pub async fn activate(&self, place: usize) -> Result<()> {
-        let wish = wire::Wish {
-            wish: Some(wire::wish::Wish::Activate(self.id(place))),
-        };
+        let wish = wire::Wish { wish: Some(wire::wish::Wish::Activate(self.id(place))) };
         let change = self.apply(vec![wish]).await?;
         self.done(&change).await
     }

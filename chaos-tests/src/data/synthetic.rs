@@ -14,14 +14,7 @@ use rand::seq::SliceRandom;
 use std::ops::Range;
 
 /// The columns of the bank's file.
-const HEADER: [&str; 6] = [
-    "event_id",
-    "time",
-    "application_id",
-    "activity",
-    "amount",
-    "resource",
-];
+const HEADER: [&str; 6] = ["event_id", "time", "application_id", "activity", "amount", "resource"];
 /// The start of the log, 2011-10-01T00:00:00+02:00, in milliseconds.
 const BEGIN: i64 = 1_317_420_000_000;
 /// The end of summer time, when the bank's offset changes from UTC+2 to UTC+1.
@@ -59,11 +52,7 @@ struct Application<'a> {
 
 impl Application<'_> {
     fn begin(chance: &mut StdRng) -> Application<'_> {
-        Application {
-            now: BEGIN + chance.random_range(0..21 * DAY),
-            chance,
-            events: Vec::new(),
-        }
+        Application { now: BEGIN + chance.random_range(0..21 * DAY), chance, events: Vec::new() }
     }
 
     /// Adds an event after a random delay in this range.
@@ -172,13 +161,7 @@ impl Application<'_> {
 fn row(cells: [String; 6]) -> Row {
     let record = csv::StringRecord::from(cells.as_slice());
     let [event, time, application, activity, ..] = cells;
-    Row {
-        event,
-        time,
-        application,
-        activity,
-        record,
-    }
+    Row { event, time, application, activity, record }
 }
 
 /// Formats a time as the bank does: in local time, with its offset.
@@ -217,15 +200,7 @@ mod tests {
         let fates: Vec<&str> = expected.fates.keys().map(String::as_str).collect();
         assert_eq!(
             fates,
-            [
-                "duplicate",
-                "ended",
-                "moved",
-                "no_match",
-                "refused",
-                "started",
-                "unmatched"
-            ]
+            ["duplicate", "ended", "moved", "no_match", "refused", "started", "unmatched"]
         );
         Ok(())
     }

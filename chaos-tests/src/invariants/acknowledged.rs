@@ -7,19 +7,14 @@ use sojourn_client::{Client, Receipt};
 pub async fn acknowledged_is_never_lost(client: &Client, receipts: &[Receipt]) -> Result<()> {
     for given in receipts {
         let Some(customer) = &given.customer else {
-            bail!(
-                "the receipt of signal {} names no customer",
-                given.signal_id
-            );
+            bail!("the receipt of signal {} names no customer", given.signal_id);
         };
         if given.no_match {
             // A signal that matches no customer is not stored, so its receipt cannot be fetched.
             continue;
         }
-        let kept = client
-            .receipt(customer, &given.source, &given.signal_id)
-            .await
-            .with_context(|| {
+        let kept =
+            client.receipt(customer, &given.source, &given.signal_id).await.with_context(|| {
                 format!("signal {} of {customer} was acknowledged", given.signal_id)
             })?;
         let bare = |receipt: &Receipt| Receipt {

@@ -10,19 +10,13 @@ pub async fn duplicates_get_the_first_answer(
     sent: &[(Signal, Receipt)],
 ) -> Result<()> {
     for (signal, first) in sent.iter().filter(|(_, first)| !first.no_match) {
-        let customer = first
-            .customer
-            .as_ref()
-            .context("a receipt names a customer")?;
+        let customer = first.customer.as_ref().context("a receipt names a customer")?;
         let before = timeline(client, customer, "").await?.len();
         let again = match client.send(signal.clone()).await? {
             Outcome::Done(receipt) => receipt,
             other => anyhow::bail!("signal {} sent again: {other:?}", first.signal_id),
         };
-        let expected = Receipt {
-            duplicate: true,
-            ..first.clone()
-        };
+        let expected = Receipt { duplicate: true, ..first.clone() };
         ensure!(
             again == expected,
             "signal {} was answered {first:?}, and sent again {again:?}",

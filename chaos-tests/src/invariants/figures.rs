@@ -17,11 +17,8 @@ pub struct Figures {
 pub async fn figures(client: &Client, journey: &str) -> Result<Figures> {
     let mut report = client.report(journey, None).await?;
     report.positions.clear();
-    let filter = Filter {
-        journey: Some(journey.to_owned()),
-        page_size: Some(1_000),
-        ..Filter::default()
-    };
+    let filter =
+        Filter { journey: Some(journey.to_owned()), page_size: Some(1_000), ..Filter::default() };
     let mut executions = Vec::new();
     let mut list = std::pin::pin!(client.list(filter));
     while let Some(execution) = list.next().await {

@@ -29,18 +29,10 @@ pub struct Checked {
 
 /// Checks all safety invariants of the clients' history.
 pub fn all(history: &History, finals: &Finals) -> Vec<Checked> {
-    let executions = || -> usize {
-        finals
-            .timelines
-            .keys()
-            .map(|c| finals.executions(*c).len())
-            .sum()
-    };
+    let executions =
+        || -> usize { finals.timelines.keys().map(|c| finals.executions(*c).len()).sum() };
     let records: usize = finals.timelines.values().map(Vec::len).sum();
-    let acknowledged = history
-        .attempts
-        .iter()
-        .filter(|a| a.answer.recorded().is_some());
+    let acknowledged = history.attempts.iter().filter(|a| a.answer.recorded().is_some());
     let answered = acknowledged.count();
     let looks = history.looks.iter().filter(|l| l.saw.is_ok()).count();
     vec![
@@ -76,11 +68,7 @@ pub fn all(history: &History, finals: &Finals) -> Vec<Checked> {
         },
         Checked {
             promise: "timers are neither lost nor early",
-            looked_at: format!(
-                "{} executions, {} timers",
-                executions(),
-                timers::fired(finals)
-            ),
+            looked_at: format!("{} executions, {} timers", executions(), timers::fired(finals)),
             broken: timers::check(history, finals),
         },
     ]

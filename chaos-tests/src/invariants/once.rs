@@ -32,10 +32,7 @@ pub fn once(customer: &Identifier, entries: &[TimelineEntry]) -> Result<()> {
             Some(Cause::Action(_) | Cause::Other(_)) | None => None,
         };
         if let Some(cause) = cause {
-            ensure!(
-                causes.insert(cause.clone()),
-                "{customer}: {cause} was applied twice"
-            );
+            ensure!(causes.insert(cause.clone()), "{customer}: {cause} was applied twice");
         }
         for part in &entry.parts {
             for event in &part.events {

@@ -11,10 +11,7 @@ use std::collections::BTreeMap;
 pub async fn receipts_tell_the_truth(client: &Client, receipts: &[Receipt]) -> Result<()> {
     let mut of: BTreeMap<Identifier, Vec<&Receipt>> = BTreeMap::new();
     for receipt in receipts.iter().filter(|r| !r.no_match) {
-        let customer = receipt
-            .customer
-            .clone()
-            .context("a receipt names a customer")?;
+        let customer = receipt.customer.clone().context("a receipt names a customer")?;
         of.entry(customer).or_default().push(receipt);
     }
     for (customer, receipts) in of {
@@ -29,29 +26,17 @@ pub async fn receipts_tell_the_truth(client: &Client, receipts: &[Receipt]) -> R
 /// Compares one receipt with a timeline that has already been read.
 pub fn true_of(customer: &Identifier, receipt: &Receipt, entries: &[TimelineEntry]) -> Result<()> {
     let name = format!("{customer}: the receipt of signal {}", receipt.signal_id);
-    let entry = entries
-        .iter()
-        .find(|e| e.decision == receipt.decision)
-        .with_context(|| {
-            format!(
-                "{name} names decision {:?}, which is not there",
-                receipt.decision
-            )
-        })?;
+    let entry = entries.iter().find(|e| e.decision == receipt.decision).with_context(|| {
+        format!("{name} names decision {:?}, which is not there", receipt.decision)
+    })?;
     let id = match entry.cause.as_ref().and_then(|c| c.cause.as_ref()) {
         Some(Cause::Signal(s)) => s.id.as_str(),
         _ => "",
     };
-    ensure!(
-        id == receipt.signal_id,
-        "{name}: its decision is that of {id:?}"
-    );
+    ensure!(id == receipt.signal_id, "{name}: its decision is that of {id:?}");
     let position = entry.position.map(|p| (p.shard, p.index));
     let says = receipt.position.map(|p| (p.shard, p.index));
-    ensure!(
-        position == says,
-        "{name} says {says:?}, it is at {position:?}"
-    );
+    ensure!(position == says, "{name} says {says:?}, it is at {position:?}");
     ensure!(
         receipt.parts.len() == entry.parts.len(),
         "{name} has {} parts, its decision {}",
@@ -59,11 +44,7 @@ pub fn true_of(customer: &Identifier, receipt: &Receipt, entries: &[TimelineEntr
         entry.parts.len()
     );
     for (part, recorded) in receipt.parts.iter().zip(&entry.parts) {
-        let recorded_as = recorded
-            .fate
-            .as_ref()
-            .and_then(|f| f.fate.as_ref())
-            .map(word);
+        let recorded_as = recorded.fate.as_ref().and_then(|f| f.fate.as_ref()).map(word);
         let says = part.fate.as_ref().map(Fate::word);
         ensure!(
             says == recorded_as && part.execution == recorded.execution,

@@ -52,14 +52,9 @@ pub fn timers(customer: &Identifier, entries: &[TimelineEntry], now: i64) -> Res
                 let Some(due) = armed.get(&key).copied() else {
                     anyhow::bail!("{name} fired and was never armed");
                 };
+                ensure!(at >= due, "{name} was due at {due} and fired at {at}: too early");
                 ensure!(
-                    at >= due,
-                    "{name} was due at {due} and fired at {at}: too early"
-                );
-                ensure!(
-                    !fired
-                        .iter()
-                        .any(|f| (f.visit, f.place.clone(), f.round) == key),
+                    !fired.iter().any(|f| (f.visit, f.place.clone(), f.round) == key),
                     "{name} fired twice"
                 );
                 ensure!(
@@ -85,13 +80,9 @@ pub fn timers(customer: &Identifier, entries: &[TimelineEntry], now: i64) -> Res
     }
     if !ended {
         for (key, due) in &armed {
-            let done = fired
-                .iter()
-                .any(|f| (f.visit, f.place.clone(), f.round) == *key);
+            let done = fired.iter().any(|f| (f.visit, f.place.clone(), f.round) == *key);
             // If a repeating timer has been rearmed, only its latest round can still be outstanding.
-            let newer = armed
-                .keys()
-                .any(|(v, p, r)| (v, p) == (&key.0, &key.1) && *r > key.2);
+            let newer = armed.keys().any(|(v, p, r)| (v, p) == (&key.0, &key.1) && *r > key.2);
             ensure!(
                 done || newer || *due + 1_000_000 > now,
                 "{customer}: timer {key:?} was due at {due} and has not fired at {now}"

@@ -11,11 +11,7 @@ impl Addresses {
         let any = Addresses::free().grpc;
         let taken = [(); 3].map(|()| std::net::TcpListener::bind(any));
         let [grpc, http, peer] = taken.map(|listener| listener?.local_addr());
-        Ok(Addresses {
-            grpc: grpc?,
-            http: http?,
-            peer: peer?,
-        })
+        Ok(Addresses { grpc: grpc?, http: http?, peer: peer? })
     }
 }
 
@@ -24,10 +20,7 @@ pub fn copy_folder(from: &Path, to: &Path) -> Result<()> {
     if to.exists() {
         std::fs::remove_dir_all(to)?;
     }
-    let copied = std::process::Command::new("cp")
-        .arg("-R")
-        .args([from, to])
-        .status()?;
+    let copied = std::process::Command::new("cp").arg("-R").args([from, to]).status()?;
     ensure!(copied.success(), "{} was not copied", from.display());
     Ok(())
 }
@@ -35,11 +28,8 @@ pub fn copy_folder(from: &Path, to: &Path) -> Result<()> {
 impl Server {
     /// Creates a stopped server with a copy of this one's data, and its own addresses.
     pub fn copy(&self) -> Result<Server> {
-        let copy = Server::new(super::Setup {
-            addresses: None,
-            advertise: None,
-            ..self.setup.clone()
-        })?;
+        let copy =
+            Server::new(super::Setup { addresses: None, advertise: None, ..self.setup.clone() })?;
         copy_folder(&self.data(), &copy.data())?;
         Ok(copy)
     }
@@ -62,10 +52,9 @@ impl Server {
         }
         let status = self.ended(START).await?;
         // Another thread copies the output, and may not have finished.
-        let logged = until(words, super::STOP, async || {
-            Ok(self.stderr().contains(words).then_some(()))
-        })
-        .await;
+        let logged =
+            until(words, super::STOP, async || Ok(self.stderr().contains(words).then_some(())))
+                .await;
         ensure!(
             status.code() == Some(5) && logged.is_ok(),
             "expected {words:?}; it ended with {status}:\n{}",

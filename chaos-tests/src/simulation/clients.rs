@@ -94,10 +94,7 @@ impl Simulation {
         let call = record.begin(group, node.id, Request::Append { list, id }, self.now);
         node.spawn(async move {
             let until = Instant::now() + PATIENCE;
-            let proposed = replica
-                .group
-                .propose(EntryKind::Decisions, append.body(), until)
-                .await;
+            let proposed = replica.group.propose(EntryKind::Decisions, append.body(), until).await;
             let answer = match proposed {
                 Ok(proposed) => Answer::Appended(proposed.at),
                 Err(ProposeError::Unknown { .. }) => Answer::Unknown,

@@ -33,10 +33,7 @@ impl NodeClock {
     /// A clock that is `skew` microseconds ahead, and was confirmed at the start of the simulation.
     pub fn new(skew: i64) -> NodeClock {
         let (system, steady) = (Time(EPOCH + skew), Span(0));
-        let remembered = Remembered {
-            time: system,
-            steady: Some(steady),
-        };
+        let remembered = Remembered { time: system, steady: Some(steady) };
         NodeClock {
             skew,
             jump: Mutex::default(),
@@ -71,10 +68,7 @@ impl NodeClock {
     /// Simulates one of three restarts at random: of the process alone, of the whole machine, or with the saved clock state lost.
     pub(super) fn restart(&self, now: u64, dice: &mut Dice) {
         let saved = *self.remembered.lock();
-        let rebooted = Remembered {
-            steady: None,
-            ..saved
-        };
+        let rebooted = Remembered { steady: None, ..saved };
         let remembered = [Some(saved), Some(rebooted), None][dice.below(3) as usize];
         *self.trust.lock() = Trust::new(self.read(now), remembered);
         self.publish(now);
@@ -82,18 +76,12 @@ impl NodeClock {
 
     fn sample(&self, now: u64) -> Sample {
         let (Reading { system, steady }, (time, is_confirmed)) = (self.read(now), self.time(now));
-        Sample {
-            system,
-            confirmed: is_confirmed.then_some(time),
-            asked: steady,
-            answered: steady,
-        }
+        Sample { system, confirmed: is_confirmed.then_some(time), asked: steady, answered: steady }
     }
 
     fn publish(&self, now: u64) {
         let (time, is_confirmed) = self.time(now);
-        self.confirmed
-            .send_if_modified(|was| std::mem::replace(was, is_confirmed) != is_confirmed);
+        self.confirmed.send_if_modified(|was| std::mem::replace(was, is_confirmed) != is_confirmed);
         if is_confirmed {
             let steady = Some(self.read(now).steady);
             *self.remembered.lock() = Remembered { time, steady };
@@ -104,10 +92,7 @@ impl NodeClock {
 impl Simulation {
     /// Makes one node's clock wrong for up to half a minute, provided that a majority stays correct.
     pub(super) fn jump_clock(&mut self) {
-        let wrong = self
-            .nodes
-            .values()
-            .filter_map(|node| node.clocks.jumped(self.now));
+        let wrong = self.nodes.values().filter_map(|node| node.clocks.jumped(self.now));
         if 2 * (wrong.count() + 1) >= self.nodes.len() {
             return;
         }
@@ -134,24 +119,15 @@ impl Simulation {
             return;
         }
         let majority = self.nodes.len() / 2 + 1;
-        let quorum = Quorum {
-            start: majority,
-            change: majority,
-        };
-        let running = self
-            .nodes
-            .values()
-            .filter(|node| node.runs() && node.paused_until.is_none());
+        let quorum = Quorum { start: majority, change: majority };
+        let running = self.nodes.values().filter(|node| node.runs() && node.paused_until.is_none());
         for node in running.clone() {
             let peers = running
                 .clone()
                 .filter(|peer| peer.id != node.id && self.net.connects(node.id, peer.id));
             let samples: Vec<Sample> = peers.map(|peer| peer.clocks.sample(now)).collect();
             let clocks = &node.clocks;
-            clocks
-                .trust
-                .lock()
-                .compare(clocks.read(now), &samples, quorum);
+            clocks.trust.lock().compare(clocks.read(now), &samples, quorum);
             clocks.publish(now);
             let (time, is_confirmed) = clocks.time(now);
             let error = time.0 - EPOCH - now.cast_signed();

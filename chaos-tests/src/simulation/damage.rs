@@ -31,10 +31,7 @@ impl Simulation {
         };
         let (kind, lost_writes) = match self.dice.below(4) {
             0 | 1 => ("last log record corrupted", 1),
-            2 => (
-                "recent log writes lost",
-                1 + self.dice.below(FORGOTTEN_WRITES),
-            ),
+            2 => ("recent log writes lost", 1 + self.dice.below(FORGOTTEN_WRITES)),
             _ => ("log rolled back", 1 + self.dice.below(node.log_writes())),
         };
         node.lose_log_writes(lost_writes);

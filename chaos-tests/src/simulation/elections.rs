@@ -13,15 +13,10 @@ const SLOW_WRITE: u64 = 500_000;
 
 /// Runs the check with the nodes and clients of `plan`. Seven consecutive seeds cover every way of losing an owner.
 pub fn check(plan: &Plan) -> Result<Verdict> {
-    let mut simulation = Simulation::begin(&Plan {
-        wires: Wires::GOOD,
-        fault_phase: 0,
-        ..plan.clone()
-    })?;
+    let mut simulation =
+        Simulation::begin(&Plan { wires: Wires::GOOD, fault_phase: 0, ..plan.clone() })?;
     let mut waits = simulation.settle()?;
-    let checked = simulation
-        .keep_owners()
-        .and_then(|()| simulation.replace_owner());
+    let checked = simulation.keep_owners().and_then(|()| simulation.replace_owner());
     waits.extend(checked.err().map(|error| format!("election rule: {error}")));
     simulation.net.set_stuck(None);
     simulation.end_faults()?;
@@ -39,16 +34,13 @@ impl Simulation {
     }
 
     fn delay_all_writes(&self, micros: u64) {
-        self.nodes
-            .values()
-            .for_each(|node| node.delay_writes(micros));
+        self.nodes.values().for_each(|node| node.delay_writes(micros));
     }
 
     /// Every replica's term and role. An owner's role includes its epoch, so even a brief loss of ownership shows.
     fn roles(&self, groups: &[GroupId]) -> Vec<(u64, Role)> {
-        let replicas = groups
-            .iter()
-            .flat_map(|id| self.nodes.values().filter_map(|node| node.replica(*id)));
+        let replicas =
+            groups.iter().flat_map(|id| self.nodes.values().filter_map(|node| node.replica(*id)));
         replicas
             .map(|replica| (replica.group.term(), replica.group.role().borrow().clone()))
             .collect()
@@ -67,10 +59,7 @@ impl Simulation {
         self.run_for(6 * SECOND);
         self.delay_all_writes(0);
         self.run_for(2 * SECOND);
-        ensure!(
-            self.roles(&self.groups) == before,
-            "slow disks changed an owner"
-        );
+        ensure!(self.roles(&self.groups) == before, "slow disks changed an owner");
         Ok(())
     }
 
@@ -92,10 +81,8 @@ impl Simulation {
                 ("a long freeze", 5)
             }
             3 => {
-                let links = self
-                    .nodes
-                    .keys()
-                    .flat_map(|other| [(victim, *other), (*other, victim)]);
+                let links =
+                    self.nodes.keys().flat_map(|other| [(victim, *other), (*other, victim)]);
                 self.net.set_cut(links.collect());
                 ("a partition", 5)
             }
@@ -116,16 +103,13 @@ impl Simulation {
 
     fn replace_owner(&mut self) -> Result<()> {
         let victim = self.owner(GroupId::CATALOG).context("no owner")?;
-        let (owned, others): (Vec<GroupId>, Vec<GroupId>) = self
-            .groups
-            .iter()
-            .partition(|id| self.owner(**id) == Some(victim));
+        let (owned, others): (Vec<GroupId>, Vec<GroupId>) =
+            self.groups.iter().partition(|id| self.owner(**id) == Some(victim));
         let before = self.roles(&others);
         let (fault, seconds) = self.disable(victim)?;
         let deadline = self.now + seconds * SECOND;
-        while let Some(group) = owned
-            .iter()
-            .find(|id| self.owner(**id).is_none_or(|owner| owner == victim))
+        while let Some(group) =
+            owned.iter().find(|id| self.owner(**id).is_none_or(|owner| owner == victim))
         {
             ensure!(
                 self.now < deadline,

@@ -22,9 +22,7 @@ pub struct Append {
 impl Append {
     /// Encodes the append as the body of a log entry.
     pub fn body(self) -> Bytes {
-        [self.list.to_le_bytes(), self.id.to_le_bytes()]
-            .concat()
-            .into()
+        [self.list.to_le_bytes(), self.id.to_le_bytes()].concat().into()
     }
 
     fn read(body: &[u8]) -> Option<Append> {
@@ -109,13 +107,7 @@ impl List {
         chronicle: Arc<Chronicle>,
         record: Arc<Record>,
     ) -> Arc<List> {
-        Arc::new(List {
-            node,
-            group,
-            state: Arc::default(),
-            chronicle,
-            record,
-        })
+        Arc::new(List { node, group, state: Arc::default(), chronicle, record })
     }
 
     pub fn read(&self, list: u64) -> Vec<u64> {
@@ -267,9 +259,7 @@ impl Machine for List {
     fn restore_end(&self, at: Option<Position>) -> Result<(), String> {
         let upto = self.chronicle.now.lock().upto;
         if upto < at {
-            return Err(format!(
-                "history ends at {upto:?}, the checkpoint at {at:?}"
-            ));
+            return Err(format!("history ends at {upto:?}, the checkpoint at {at:?}"));
         }
         self.state.lock().lists.applied = at;
         Ok(())
@@ -285,10 +275,7 @@ impl Machine for List {
             lists.apply(*at, *append);
         }
         lists.applied = Some(end);
-        *self.state.lock() = State {
-            lists,
-            ..State::default()
-        };
+        *self.state.lock() = State { lists, ..State::default() };
         Ok(Some(Rebuilt { manifest }))
     }
 

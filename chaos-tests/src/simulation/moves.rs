@@ -110,11 +110,8 @@ impl Simulation {
     }
 
     fn some_spare(&mut self, group: GroupId) -> Option<NodeId> {
-        let spare: Vec<NodeId> = self
-            .nodes
-            .values_mut()
-            .filter_map(|n| n.is_spare(group).then_some(n.id))
-            .collect();
+        let spare: Vec<NodeId> =
+            self.nodes.values_mut().filter_map(|n| n.is_spare(group).then_some(n.id)).collect();
         let at = self.dice.below(spare.len() as u64) as usize;
         spare.get(at).copied()
     }
@@ -128,9 +125,7 @@ impl Simulation {
         }
         if let Some(lost) = self.moves.lost.filter(|_| self.now.is_multiple_of(LOOK)) {
             for group in self.groups.clone() {
-                let owner = self
-                    .owner(group)
-                    .and_then(|id| self.nodes.get(&id)?.replica(group));
+                let owner = self.owner(group).and_then(|id| self.nodes.get(&id)?.replica(group));
                 if owner.is_some_and(|owner| owner.group.members().voters.contains(&lost)) {
                     self.replace_voter(group);
                 }

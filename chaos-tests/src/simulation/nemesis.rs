@@ -82,22 +82,13 @@ impl Simulation {
             let (id, micros) = (self.some_node(), self.dice.below(SHORT_FREEZE));
             self.pause(id, micros, "frozen briefly");
         }
-        if self
-            .nemesis
-            .slow_until
-            .take_if(|until| *until <= now)
-            .is_some()
-        {
+        if self.nemesis.slow_until.take_if(|until| *until <= now).is_some() {
             self.nodes.values().for_each(|node| node.delay_writes(0));
         }
         if self.nemesis.slow_until.is_none() && self.happens(self.plan.slow_disks) {
             let (one, all) = (self.some_node(), self.dice.once_in(2));
             for node in self.nodes.values().filter(|node| all || node.id == one) {
-                let most = if self.dice.once_in(4) {
-                    2_900_000
-                } else {
-                    900_000
-                };
+                let most = if self.dice.once_in(4) { 2_900_000 } else { 900_000 };
                 node.delay_writes(100_000 + self.dice.below(most));
             }
             self.nemesis.slow_until = Some(now + 500_000 + self.dice.below(8_000_000));
@@ -111,8 +102,7 @@ impl Simulation {
         if self.nemesis.cut_until.is_none() && self.outage_happens(self.plan.cuts) {
             let cut = self.some_cut();
             if self.dice.once_in(3) {
-                self.net
-                    .set_blocked(cut.into_iter().map(|(from, to)| (to, from)).collect());
+                self.net.set_blocked(cut.into_iter().map(|(from, to)| (to, from)).collect());
                 self.count("calls blocked");
             } else {
                 self.net.set_cut(cut);
@@ -192,11 +182,7 @@ impl Simulation {
         let kind = self.dice.below(4);
         let one = self.some_node();
         let other = self.some_node();
-        let left: BTreeSet<NodeId> = ids
-            .iter()
-            .filter(|_| self.dice.once_in(2))
-            .copied()
-            .collect();
+        let left: BTreeSet<NodeId> = ids.iter().filter(|_| self.dice.once_in(2)).copied().collect();
         let mut cut = BTreeSet::new();
         for from in &ids {
             for to in &ids {
@@ -230,12 +216,7 @@ impl Simulation {
         if let Some((node, replica)) = replica {
             node.spawn(async move {
                 // Success, refusal and timeout are all acceptable.
-                drop(
-                    replica
-                        .group
-                        .transfer_to(heir, Instant::now() + within)
-                        .await,
-                );
+                drop(replica.group.transfer_to(heir, Instant::now() + within).await);
             });
             self.count("handed over");
         }

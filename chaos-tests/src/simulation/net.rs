@@ -38,26 +38,14 @@ pub struct Wires {
 
 impl Wires {
     /// A fast, reliable network.
-    pub const GOOD: Wires = Wires {
-        least: 200,
-        more: 600,
-        lost: 0,
-        twice: 0,
-    };
+    pub const GOOD: Wires = Wires { least: 200, more: 600, lost: 0, twice: 0 };
 }
 
 type AnswerSender = oneshot::Sender<Result<FrameBody, TransportError>>;
 
 enum Message {
-    Question {
-        token: u64,
-        group: GroupId,
-        body: FrameBody,
-    },
-    Answer {
-        token: u64,
-        body: FrameBody,
-    },
+    Question { token: u64, group: GroupId, body: FrameBody },
+    Answer { token: u64, body: FrameBody },
     Begin(u64),
     Part(u64, SnapshotPart),
     PartsEnd(u64),
@@ -147,20 +135,12 @@ impl Net {
 
     /// Returns a node's transport, which works once [`Net::plug`] has connected the node.
     pub fn of(self: &Arc<Net>, node: NodeId) -> Arc<dyn Transport> {
-        Arc::new(NodeNet {
-            net: self.clone(),
-            node,
-        })
+        Arc::new(NodeNet { net: self.clone(), node })
     }
 
     /// Connects a node that started at the simulated time `begun`.
     pub fn plug(&self, node: NodeId, handle: Handle, begun: u64, started: Instant) {
-        let port = Port {
-            handle,
-            serve: None,
-            begun,
-            started,
-        };
+        let port = Port { handle, serve: None, begun, started };
         self.state.lock().ports.insert(node, port);
     }
 
@@ -226,10 +206,7 @@ impl Net {
                 continue;
             }
             let direction = (envelope.from, envelope.to);
-            let is_call = matches!(
-                envelope.message,
-                Message::Question { .. } | Message::Begin(_)
-            );
+            let is_call = matches!(envelope.message, Message::Question { .. } | Message::Begin(_));
             if state.cut.contains(&direction) || (is_call && state.blocked.contains(&direction)) {
                 state.lost += 1;
                 // As with TCP, a snapshot stream cannot lose a single message. The whole stream breaks instead.
@@ -240,10 +217,9 @@ impl Net {
             }
             state.delivered += 1;
             let (serve, handle) = match state.ports.get(&envelope.to) {
-                Some(port) => (
-                    port.serve.as_ref().and_then(Weak::upgrade),
-                    Some(port.handle.clone()),
-                ),
+                Some(port) => {
+                    (port.serve.as_ref().and_then(Weak::upgrade), Some(port.handle.clone()))
+                }
                 None => (None, None),
             };
             self.hand_over(&mut state, envelope, serve, handle);
@@ -306,10 +282,7 @@ impl Net {
                         net.send(to, from, Message::StreamAnswer(id, answer));
                     }
                 });
-                let taking = SnapshotIn {
-                    parts: taken,
-                    answers,
-                };
+                let taking = SnapshotIn { parts: taken, answers };
                 handle.spawn(async move { serve.take_snapshot(from, taking).await });
             }
             Message::Part(id, part) => {
@@ -371,13 +344,7 @@ impl Net {
             }
             state.number += 1;
             let id = state.number;
-            let stream = Stream {
-                from,
-                to,
-                parts: None,
-                answers: heard,
-                arrives: [0, 0],
-            };
+            let stream = Stream { from, to, parts: None, answers: heard, arrives: [0, 0] };
             state.streams.insert(id, stream);
             state.send(from, to, Message::Begin(id));
             id
@@ -406,10 +373,7 @@ impl Net {
 type AnswerReceiver = oneshot::Receiver<Result<FrameBody, TransportError>>;
 
 fn gone(node: NodeId) -> TransportError {
-    TransportError::Unreachable {
-        node,
-        why: "it does not run, or its wires are cut".to_owned(),
-    }
+    TransportError::Unreachable { node, why: "it does not run, or its wires are cut".to_owned() }
 }
 
 impl State {
@@ -439,12 +403,8 @@ impl State {
     }
 
     fn break_streams(&mut self, which: impl Fn(&Stream) -> bool) {
-        let broken: Vec<u64> = self
-            .streams
-            .iter()
-            .filter(|(_, stream)| which(stream))
-            .map(|(id, _)| *id)
-            .collect();
+        let broken: Vec<u64> =
+            self.streams.iter().filter(|(_, stream)| which(stream)).map(|(id, _)| *id).collect();
         for id in broken {
             self.break_streams_at(id);
         }

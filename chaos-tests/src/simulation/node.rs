@@ -85,10 +85,7 @@ thread_local! {
 pub fn running() -> Option<(NodeId, u64)> {
     let (node, begun, started) = RUNNING.get()?;
     let elapsed = Instant::now().saturating_duration_since(started);
-    Some((
-        node,
-        begun + u64::try_from(elapsed.as_micros()).unwrap_or(u64::MAX / 2),
-    ))
+    Some((node, begun + u64::try_from(elapsed.as_micros()).unwrap_or(u64::MAX / 2)))
 }
 
 type Replicas = Arc<Mutex<BTreeMap<GroupId, Replica>>>;
@@ -160,9 +157,7 @@ impl Node {
 
     /// Whether the node considers itself unfit to own groups, for example because its disk is slow.
     pub fn is_impaired(&self) -> bool {
-        self.run
-            .as_ref()
-            .is_some_and(|run| run.host.fitness().borrow().is_impaired())
+        self.run.as_ref().is_some_and(|run| run.host.fitness().borrow().is_impaired())
     }
 
     pub fn runs(&self) -> bool {
@@ -200,11 +195,7 @@ impl Node {
         let scale = if self.common.is_some() { 6 } else { 1 };
         let cfg = HostConfig {
             node: self.id,
-            known_nodes: if self.lives == 0 {
-                BTreeSet::new()
-            } else {
-                peers
-            },
+            known_nodes: if self.lives == 0 { BTreeSet::new() } else { peers },
             // These limits are small enough to cause frequent checkpoints, purges and snapshots.
             checkpoint_log_bytes: 3_000 * scale,
             log_cache_bytes: if self.common.is_some() { 2_000 } else { 300 },
@@ -214,8 +205,7 @@ impl Node {
         let started = runtime.block_on(async { Instant::now() });
         let ticks_from = started + Duration::from_micros(dice.below(50_000));
         tick_from(ticks_from);
-        self.net
-            .plug(self.id, runtime.handle().clone(), now, started);
+        self.net.plug(self.id, runtime.handle().clone(), now, started);
         let transport = self.net.of(self.id);
         let host = runtime
             .block_on(Host::open_with_among(cfg, env, transport))
@@ -374,8 +364,7 @@ impl Node {
             chronicle.crash(dice);
         }
         if self.common.is_some() {
-            self.history
-                .crash(|unsynced| dice.below(unsynced as u64 + 1) as usize);
+            self.history.crash(|unsynced| dice.below(unsynced as u64 + 1) as usize);
         }
     }
 
@@ -419,8 +408,7 @@ impl Node {
     }
 
     pub fn owns(&self, id: GroupId) -> bool {
-        self.replica(id)
-            .is_some_and(|r| matches!(*r.group.role().borrow(), Role::Owner { .. }))
+        self.replica(id).is_some_and(|r| matches!(*r.group.role().borrow(), Role::Owner { .. }))
     }
 
     /// Whether a write to the log or history has failed, which would stop a real process.
@@ -475,10 +463,7 @@ impl Node {
             matches!(trust, Some(LogTrust::Confirmed | LogTrust::Rebuilt))
         };
         self.runs()
-            && self
-                .parts
-                .iter()
-                .all(|(id, part)| matches!(part, Part::Leaves) || is_trusted(*id))
+            && self.parts.iter().all(|(id, part)| matches!(part, Part::Leaves) || is_trusted(*id))
     }
 
     /// Makes the checkpoint store fail after this many more calls. `None` repairs it.
@@ -505,9 +490,5 @@ fn runtime(seed: u64) -> Result<Runtime> {
     builder.rng_seed(tokio::runtime::RngSeed::from_bytes(&seed.to_le_bytes()));
     #[cfg(not(tokio_unstable))]
     let _ = seed;
-    builder
-        .enable_time()
-        .start_paused(true)
-        .build()
-        .context("a runtime cannot be made")
+    builder.enable_time().start_paused(true).build().context("a runtime cannot be made")
 }

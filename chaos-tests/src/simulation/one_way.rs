@@ -43,13 +43,10 @@ impl Simulation {
     pub(super) fn partition_one_way(&mut self) -> Result<Option<String>> {
         let victim = 1 + self.dice.below(self.plan.nodes);
         let is_inbound = self.dice.once_in(2);
-        let calls = self.nodes.keys().map(|other| {
-            if is_inbound {
-                (*other, victim)
-            } else {
-                (victim, *other)
-            }
-        });
+        let calls = self
+            .nodes
+            .keys()
+            .map(|other| if is_inbound { (*other, victim) } else { (victim, *other) });
         self.net.set_blocked(calls.collect());
         self.count("one-way takeover");
         let (deadline, mut unserved_at) = (self.now + TAKEN_OVER_WITHIN, self.now);

@@ -65,13 +65,7 @@ impl Record {
     /// Records the start of a call, and returns its number.
     pub fn begin(&self, group: GroupId, node: NodeId, request: Request, now: u64) -> usize {
         let mut books = self.books.lock();
-        books.calls.push(Call {
-            group,
-            node,
-            request,
-            begun: now,
-            answer: None,
-        });
+        books.calls.push(Call { group, node, request, begun: now, answer: None });
         books.calls.len() - 1
     }
 
@@ -85,19 +79,14 @@ impl Record {
     /// Whether a call has returned.
     pub fn is_over(&self, call: usize) -> bool {
         let books = self.books.lock();
-        books
-            .calls
-            .get(call)
-            .is_none_or(|call| call.answer.is_some())
+        books.calls.get(call).is_none_or(|call| call.answer.is_some())
     }
 
     /// Checks that all replicas have the same position and hash after applying an entry.
     pub fn applied(&self, node: NodeId, group: GroupId, at: Position, chain: u64) {
         let mut books = self.books.lock();
-        let (first, there, theirs) = *books
-            .chains
-            .entry((group, at.index))
-            .or_insert((node, at, chain));
+        let (first, there, theirs) =
+            *books.chains.entry((group, at.index)).or_insert((node, at, chain));
         if (there, theirs) != (at, chain) {
             books.broken.push(format!(
                 "same prefix, same hash: at entry {} of {group} node {first} has {there} and {theirs:016x}, node {node} \
@@ -149,15 +138,13 @@ impl Record {
         let mut hash = 0;
         let mut add = |n: u64| hash = xxh3_64_with_seed(&n.to_le_bytes(), hash);
         for call in &books.calls {
-            [call.begun, call.group.0, call.node]
-                .into_iter()
-                .for_each(&mut add);
+            [call.begun, call.group.0, call.node].into_iter().for_each(&mut add);
             if let Some((at, answer)) = &call.answer {
                 add(*at);
                 match answer {
-                    Answer::Appended(at) => [2, at.term, at.node, at.index]
-                        .into_iter()
-                        .for_each(&mut add),
+                    Answer::Appended(at) => {
+                        [2, at.term, at.node, at.index].into_iter().for_each(&mut add)
+                    }
                     Answer::List(ids) => ids.iter().for_each(|id| add(*id)),
                     Answer::Unknown => add(3),
                     Answer::Refused => add(4),
@@ -165,9 +152,7 @@ impl Record {
             }
         }
         for ((group, index), (_, at, chain)) in &books.chains {
-            [group.0, *index, at.term, *chain]
-                .into_iter()
-                .for_each(&mut add);
+            [group.0, *index, at.term, *chain].into_iter().for_each(&mut add);
         }
         hash
     }

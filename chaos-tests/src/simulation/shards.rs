@@ -51,10 +51,7 @@ impl Simulation {
     /// The times and clock tolerance that the checkers need.
     pub(super) fn bounds(&self) -> Bounds {
         Bounds {
-            end: (
-                self.now,
-                replica::EPOCH + i64::try_from(self.now).unwrap_or(i64::MAX / 2),
-            ),
+            end: (self.now, replica::EPOCH + i64::try_from(self.now).unwrap_or(i64::MAX / 2)),
             calm: self.plan.fault_phase * 1_000,
             skew: match self.plan.clock_jumps {
                 0 => self.plan.skew,

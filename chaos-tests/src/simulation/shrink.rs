@@ -43,12 +43,7 @@ pub type Setting = (&'static str, u64);
 
 /// Parses `name=number`.
 pub fn setting(text: &str) -> Result<Setting, String> {
-    let refuse = || {
-        format!(
-            "{text:?}: expected NAME=NUMBER, NAME one of {}",
-            NAMES.join(", ")
-        )
-    };
+    let refuse = || format!("{text:?}: expected NAME=NUMBER, NAME one of {}", NAMES.join(", "));
     let (name, number) = text.split_once('=').ok_or_else(refuse)?;
     let name = NAMES.into_iter().find(|n| *n == name).ok_or_else(refuse)?;
     Ok((name, number.parse().map_err(|_| refuse())?))
@@ -167,10 +162,7 @@ mod tests {
             least.backups,
         ];
         assert_eq!(faults, [0; 11]);
-        assert_eq!(
-            (least.skew, least.nodes, &least.wires),
-            (0, 3, &Wires::GOOD)
-        );
+        assert_eq!((least.skew, least.nodes, &least.wires), (0, 3, &Wires::GOOD));
         assert!(least.clients < 10 && least.fault_phase < 1_800, "{least:?}");
         assert!(runs <= RUNS, "{runs}");
     }
@@ -180,10 +172,7 @@ mod tests {
         assert_eq!(setting("cuts=0"), Ok(("cuts", 0)));
         for wrong in ["cuts", "cuts=", "cuts=-1", "weather=1", "=1", ""] {
             let why = setting(wrong).expect_err(wrong);
-            assert!(
-                why.contains("NAME=NUMBER") && why.contains("transfers"),
-                "{why}"
-            );
+            assert!(why.contains("NAME=NUMBER") && why.contains("transfers"), "{why}");
         }
     }
 }

@@ -184,8 +184,7 @@ impl Simulation {
             settled,
             ..SimulationCounts::default()
         };
-        seen.faults
-            .insert("backup restored", self.backups.lock().restored);
+        seen.faults.insert("backup restored", self.backups.lock().restored);
         for call in &calls {
             match &call.answer {
                 Some((_, Answer::Appended(_))) => seen.acknowledged += 1,

@@ -7,9 +7,8 @@ use sojourn_chaos_tests::simulation::{self, Verdict};
 /// Regression seeds, each of which once exposed a bug. When you append one, move the first to `KEPT_LONG`, which `.ci/slow
 /// simulation` runs.
 const KEPT: [u64; 3] = [24809, 50197, 50518];
-const KEPT_LONG: [u64; 18] = [
-    1, 2, 3, 4, 5, 6, 7, 8, 5397, 10196, 10299, 10456, 10612, 10633, 11288, 11450, 20251, 22247,
-];
+const KEPT_LONG: [u64; 18] =
+    [1, 2, 3, 4, 5, 6, 7, 8, 5397, 10196, 10299, 10456, 10612, 10633, 11288, 11450, 20251, 22247];
 
 /// Regression seeds for the slower simulations of shards. They were found before operator commands and publishing were simulated.
 const KEPT_OF_SHARDS: [u64; 1] = [401123];
@@ -47,23 +46,11 @@ fn as_found(plan: Plan) -> Plan {
 
 #[test]
 fn a_disk_that_loses_synced_writes_loses_nothing_acknowledged() -> Result<()> {
-    let ended = simulation::run(&Plan {
-        damage: 500,
-        ..as_found(Plan::of(1))
-    })?;
+    let ended = simulation::run(&Plan { damage: 500, ..as_found(Plan::of(1)) })?;
 
-    let kinds = [
-        "last log record corrupted",
-        "recent log writes lost",
-        "log rolled back",
-    ];
-    let happened = kinds
-        .iter()
-        .filter(|kind| ended.seen.faults.contains_key(*kind));
-    ensure!(
-        ended.verdict == Verdict::Clean && happened.count() > 1,
-        "{ended:?}"
-    );
+    let kinds = ["last log record corrupted", "recent log writes lost", "log rolled back"];
+    let happened = kinds.iter().filter(|kind| ended.seen.faults.contains_key(*kind));
+    ensure!(ended.verdict == Verdict::Clean && happened.count() > 1, "{ended:?}");
     Ok(())
 }
 
@@ -129,11 +116,7 @@ fn merges_lose_and_duplicate_nothing() -> Result<()> {
 #[test]
 #[ignore = "slow"]
 fn batches_change_each_execution_once_while_customers_merge() -> Result<()> {
-    let ended = simulation::run(&Plan {
-        merges: 30,
-        batches: 400,
-        ..Plan::of_shards(5)
-    })?;
+    let ended = simulation::run(&Plan { merges: 30, batches: 400, ..Plan::of_shards(5) })?;
     let count = |what| ended.seen.faults.get(what).copied().unwrap_or(0);
     ensure!(
         ended.verdict == Verdict::Clean && count("changed by a batch") > 10 && count("linked") > 0,
@@ -145,12 +128,8 @@ fn batches_change_each_execution_once_while_customers_merge() -> Result<()> {
 #[test]
 #[ignore = "slow"]
 fn audiences_stay_exact_through_crashes_evictions_and_merges() -> Result<()> {
-    let wanted = [
-        "notice or date",
-        "woken for audiences",
-        "merged with audiences",
-        "audience saved",
-    ];
+    let wanted =
+        ["notice or date", "woken for audiences", "merged with audiences", "audience saved"];
     let mut counts = [0; 4];
     for seed in [2, 3, 5, 7, 11] {
         let ended = simulation::run(&Plan {
@@ -168,10 +147,7 @@ fn audiences_stay_exact_through_crashes_evictions_and_merges() -> Result<()> {
             *count += ended.seen.faults.get(what).copied().unwrap_or(0);
         }
     }
-    ensure!(
-        counts.iter().all(|count| *count > 3),
-        "only {counts:?} of {wanted:?}"
-    );
+    ensure!(counts.iter().all(|count| *count > 3), "only {counts:?} of {wanted:?}");
     Ok(())
 }
 
@@ -194,29 +170,18 @@ fn no_timer_is_early_while_clocks_jump() -> Result<()> {
 #[test]
 #[ignore = "slow"]
 fn a_batch_finishes_although_an_actor_has_missed_a_decision() -> Result<()> {
-    ends_clean(&Plan {
-        clock_jumps: 0,
-        damage: 0,
-        ..Plan::of_shards(1879)
-    })
+    ends_clean(&Plan { clock_jumps: 0, damage: 0, ..Plan::of_shards(1879) })
 }
 
 #[test]
 fn a_voter_that_missed_a_membership_change_does_not_block_elections() -> Result<()> {
-    ends_clean(&Plan {
-        damage: 0,
-        ..Plan::of(9773)
-    })
+    ends_clean(&Plan { damage: 0, ..Plan::of(9773) })
 }
 
 #[test]
 #[ignore = "slow"]
 fn replicas_of_a_busy_shard_are_seen_to_converge() -> Result<()> {
-    ends_clean(&Plan {
-        clock_jumps: 0,
-        damage: 0,
-        ..Plan::of_shards(7628)
-    })
+    ends_clean(&Plan { clock_jumps: 0, damage: 0, ..Plan::of_shards(7628) })
 }
 
 #[test]
@@ -273,14 +238,7 @@ fn no_shards_break_a_promise(without: &[u64], with: &[u64]) -> Result<()> {
         let (commands, publishes) = (0, 0);
         let plan = Plan::of_shards(*seed);
         let set = " --set commands=0 --set publishes=0";
-        (
-            Plan {
-                commands,
-                publishes,
-                ..plan
-            },
-            set,
-        )
+        (Plan { commands, publishes, ..plan }, set)
     });
     let commanded = with.iter().map(|seed| (Plan::of_shards(*seed), ""));
     for (plan, set) in without.chain(commanded) {
@@ -321,18 +279,9 @@ fn no_shards_break_a_promise(without: &[u64], with: &[u64]) -> Result<()> {
 #[ignore = "slow"]
 fn the_same_seed_is_the_same_world() -> Result<()> {
     for plan in [Plan::of(11), Plan::of_shards(14)] {
-        let (seed, plan) = (
-            plan.seed,
-            Plan {
-                fault_phase: 5_000,
-                ..plan
-            },
-        );
+        let (seed, plan) = (plan.seed, Plan { fault_phase: 5_000, ..plan });
         let (once, again) = (simulation::run(&plan)?, simulation::run(&plan)?);
-        ensure!(
-            once.seen == again.seen,
-            "seed {seed}: {once:?}, then {again:?}"
-        );
+        ensure!(once.seen == again.seen, "seed {seed}: {once:?}, then {again:?}");
     }
     Ok(())
 }

@@ -23,9 +23,7 @@ pub fn customer(name: &str) -> Identifier {
 }
 
 pub fn signal(kind: &str, customer: &Identifier, id: &str) -> Signal {
-    Signal::with_id(kind, id)
-        .source("story")
-        .customer(&customer.name, &customer.value)
+    Signal::with_id(kind, id).source("story").customer(&customer.name, &customer.value)
 }
 
 /// Sends a signal, and fails unless it gets a receipt.
@@ -63,17 +61,14 @@ pub async fn until_execution(
     wanted: impl Fn(&Execution) -> bool,
 ) -> Result<Execution> {
     let mut last = None;
-    let waited = until(
-        &format!("{who} in {journey} {what}"),
-        Duration::from_secs(40),
-        async || {
+    let waited =
+        until(&format!("{who} in {journey} {what}"), Duration::from_secs(40), async || {
             let now = execution(client, who, journey).await?;
             let found = wanted(&now).then(|| now.clone());
             last = Some(now);
             Ok(found)
-        },
-    )
-    .await;
+        })
+        .await;
     waited.with_context(|| format!("the last that was seen: {last:#?}"))
 }
 
@@ -93,19 +88,10 @@ pub async fn healthy(server: &mut Server) -> Result<()> {
     if !server.lives() {
         bail!("the server has ended; it printed:\n{}", server.stderr());
     }
-    let channel = tonic::transport::Endpoint::from_shared(server.url())?
-        .connect()
-        .await?;
+    let channel = tonic::transport::Endpoint::from_shared(server.url())?.connect().await?;
     let mut health = tonic_health::pb::health_client::HealthClient::new(channel);
-    for service in [
-        "",
-        "sojourn.v1.Signals",
-        "sojourn.v1.Executions",
-        "sojourn.v1.Journeys",
-    ] {
-        let request = tonic_health::pb::HealthCheckRequest {
-            service: service.into(),
-        };
+    for service in ["", "sojourn.v1.Signals", "sojourn.v1.Executions", "sojourn.v1.Journeys"] {
+        let request = tonic_health::pb::HealthCheckRequest { service: service.into() };
         let answer = health.check(request).await?.into_inner();
         if answer.status() != tonic_health::ServingStatus::Serving.into() {
             bail!("{service:?} is {:?}", answer.status());
@@ -116,10 +102,7 @@ pub async fn healthy(server: &mut Server) -> Result<()> {
 
 /// Returns the detailed `activities` path report for a journey's stages.
 pub async fn happened(client: &Client, journey: &str) -> Result<serde_json::Value> {
-    let paths = Paths::Stages {
-        journey,
-        version: 0,
-    };
+    let paths = Paths::Stages { journey, version: 0 };
     let answer = client.path_report("activities", r#"{"details": true}"#, paths);
     Ok(serde_json::from_str(&answer.await?.report)?)
 }

@@ -45,11 +45,7 @@ pub struct PlaceArgs {
 impl PlaceArgs {
     async fn client(&self, global: &GlobalOpts) -> Result<Client, CliError> {
         let client = global.client().await?;
-        Ok(if self.cluster {
-            client.with_workspace("*")
-        } else {
-            client
-        })
+        Ok(if self.cluster { client.with_workspace("*") } else { client })
     }
 }
 
@@ -125,10 +121,7 @@ fn print_report(report: &AccessReport, output: &mut Output) {
         report.people, report.accounts, report.tokens
     ));
     let nobody = "none; use --server unix:DIR/admin.sock on a node's machine to add one";
-    output.data(format_args!(
-        "super administrators: {}",
-        listed(&report.administrators, nobody)
-    ));
+    output.data(format_args!("super administrators: {}", listed(&report.administrators, nobody)));
     if !report.anonymous_callers.is_empty() {
         output.data(
             "\nthese programs called without credentials in the last day, and will need a token:",
@@ -211,11 +204,7 @@ fn columns(names: &[&str]) -> Table {
 }
 
 fn listed(names: &[String], otherwise: &str) -> String {
-    if names.is_empty() {
-        otherwise.to_owned()
-    } else {
-        names.join(", ")
-    }
+    if names.is_empty() { otherwise.to_owned() } else { names.join(", ") }
 }
 
 /// Formats a time, or `never` for `None`.

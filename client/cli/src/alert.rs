@@ -174,11 +174,7 @@ impl RuleArgs {
         let is_it = |rule: &AlertRule| rule.kind() == kind && rule.subject == subject;
         match settings.rules.iter().position(is_it) {
             Some(place) => Ok(settings.rules.remove(place)),
-            None => Err(AlertRule {
-                kind: kind.into(),
-                subject,
-                ..Default::default()
-            }),
+            None => Err(AlertRule { kind: kind.into(), subject, ..Default::default() }),
         }
     }
 }
@@ -198,10 +194,7 @@ pub(super) async fn run(
             let alerts = client.alerts(true).await.map_err(CliError::reading)?;
             let missing =
                 || CliError::no(format!("there is no alert {id}; see `alert list --all`"));
-            print::alert(
-                alerts.iter().find(|a| a.id == id).ok_or_else(missing)?,
-                output,
-            );
+            print::alert(alerts.iter().find(|a| a.id == id).ok_or_else(missing)?, output);
         }
         AlertCommand::Settings => {
             let settings = client.alert_settings().await.map_err(CliError::reading)?;

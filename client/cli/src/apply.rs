@@ -82,10 +82,7 @@ pub(super) async fn run(
     let errors = plan.problems.iter().filter(|p| p.is_error()).count();
     let (mut statuses, mut failure) = (Vec::new(), None);
     if errors > 0 {
-        let text = format!(
-            "nothing was changed because of {}",
-            count_of(errors, "error")
-        );
+        let text = format!("nothing was changed because of {}", count_of(errors, "error"));
         failure = Some(CliError::no(text));
     } else if let Some(client) = client.filter(|_| !args.dry_run) {
         let told = plan.problems.len();
@@ -174,11 +171,7 @@ async fn check_directory(
         Code::Unsupported => CliError::no("the server runs a release without `apply`; upgrade it"),
         _ => CliError::reading(error),
     })?;
-    if plan
-        .changes
-        .iter()
-        .any(|c| c.action == Some(Action::Delete))
-    {
+    if plan.changes.iter().any(|c| c.action == Some(Action::Delete)) {
         // Skipped files become errors, because one of them may define an object that --prune is about to delete.
         for skipped in &mut unread.problems {
             skipped.detail.warning = false;
@@ -308,9 +301,7 @@ async fn send(client: &Client, change: &Change) -> Result<Vec<Problem>, Error> {
         _ => client.clone(),
     };
     let step = &change.step;
-    let response = client
-        .call_encoded(step.method, step.request.clone())
-        .await?;
+    let response = client.call_encoded(step.method, step.request.clone()).await?;
     let problems = change.problems((step.read)(response).map_err(Error::unknown)?);
     match problems.iter().find(|problem| problem.is_error()) {
         Some(error) => Err(Error::new(Code::Conflict, &error.detail.message)),
@@ -357,11 +348,7 @@ pub fn apply_files<'a>(
         let objects = local::parse(&files, client.workspace(), &mut problems);
         first_error(&problems)?;
         let workspace = client.workspace();
-        let steps = Steps {
-            workspace,
-            actor,
-            note,
-        };
+        let steps = Steps { workspace, actor, note };
         let remote = remote::read(client, &kinds(&objects)).await?;
         let mut plan = plan::compare(&objects, &remote, &steps, false);
         plan.changes.retain(|change| change.action.is_some());

@@ -8,9 +8,7 @@ use std::time::Duration;
 pub(super) fn duration(text: &str) -> Result<Duration, String> {
     let expected =
         || format!("{text:?} is not a valid duration, expected one such as 500ms, 5s, 2m or 1h");
-    let digits = text
-        .find(|c: char| !c.is_ascii_digit())
-        .unwrap_or(text.len());
+    let digits = text.find(|c: char| !c.is_ascii_digit()).unwrap_or(text.len());
     let count: u64 = text[..digits].parse().map_err(|_| expected())?;
     let unit = match &text[digits..] {
         "ms" => return Ok(Duration::from_millis(count)),
@@ -19,10 +17,7 @@ pub(super) fn duration(text: &str) -> Result<Duration, String> {
         "h" => 3_600,
         _ => return Err(expected()),
     };
-    count
-        .checked_mul(unit)
-        .map(Duration::from_secs)
-        .ok_or_else(expected)
+    count.checked_mul(unit).map(Duration::from_secs).ok_or_else(expected)
 }
 
 /// Reads a JSON object.
@@ -39,9 +34,7 @@ pub(super) fn object(text: &str) -> Result<serde_json::Value, String> {
             "it is {}, expected a json object such as {{\"amount\": 5}}",
             sojourn_sdk::internal::kind_of(&other)
         )),
-        Err(e) => Err(format!(
-            "it is not json: {e}; expected an object such as {{\"amount\": 5}}"
-        )),
+        Err(e) => Err(format!("it is not json: {e}; expected an object such as {{\"amount\": 5}}")),
     }
 }
 

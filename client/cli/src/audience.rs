@@ -183,9 +183,7 @@ async fn wait_until_ready(
 }
 
 async fn members(client: &Client, name: &str, output: &mut Output) -> Result<(), CliError> {
-    let started = client
-        .start_download(v1::DownloadList::AudienceMembers, name)
-        .await;
+    let started = client.start_download(v1::DownloadList::AudienceMembers, name).await;
     started.map_err(CliError::reading)?;
     let attributes = output.json();
     let fetch = |page_token| {

@@ -112,10 +112,9 @@ pub(super) async fn run(
             list(&global.client().await?, filter, limit, output).await?
         }
         AuditCommand::Watch { filter } => watch(&global.client().await?, filter, output).await?,
-        AuditCommand::Export {
-            filter,
-            output: file,
-        } => export(&global.client().await?, filter, file, output).await?,
+        AuditCommand::Export { filter, output: file } => {
+            export(&global.client().await?, filter, file, output).await?
+        }
         AuditCommand::Verify { file, online } => verify::run(&file, online, global, output).await?,
     }
     Ok(Exit::Done)
@@ -148,16 +147,8 @@ async fn list(
     } else if rows.is_empty() {
         output.talk("no matching audit rows");
     } else {
-        let columns = [
-            "time",
-            "who",
-            "from",
-            "workspace",
-            "operation",
-            "object",
-            "outcome",
-            "details",
-        ];
+        let columns =
+            ["time", "who", "from", "workspace", "operation", "object", "outcome", "details"];
         let mut table = Table::new(&columns.map(|name| (name, Align::Left)));
         rows.iter().for_each(|row| table.row(cells(row)));
         output.data(table);
@@ -174,10 +165,7 @@ fn cells(row: &v1::AuditRow) -> [String; 8] {
         let given: Vec<_> = parts.iter().copied().filter(|p| !p.is_empty()).collect();
         given.join(separator)
     };
-    let customer = row
-        .customer
-        .get(..8)
-        .map(|start| format!("customer {start}"));
+    let customer = row.customer.get(..8).map(|start| format!("customer {start}"));
     let count = (row.count > 1).then(|| format!("{} times", row.count));
     let details = [
         &row.detail,
@@ -191,10 +179,7 @@ fn cells(row: &v1::AuditRow) -> [String; 8] {
         or(&row.address, "-"),
         or(&row.workspace, "-"),
         row.operation.clone(),
-        or(
-            &row.object_name,
-            &join(&[&row.object_type, &row.object], " "),
-        ),
+        or(&row.object_name, &join(&[&row.object_type, &row.object], " ")),
         row.outcome.clone(),
         join(&details, "; "),
     ]
@@ -202,11 +187,7 @@ fn cells(row: &v1::AuditRow) -> [String; 8] {
 
 async fn watch(client: &Client, filter: FilterArgs, output: &mut Output) -> Result<(), CliError> {
     let (workspace, filter) = filter.into_request();
-    let mut request = v1::WatchAuditRequest {
-        workspace,
-        filter,
-        resume_token: String::new(),
-    };
+    let mut request = v1::WatchAuditRequest { workspace, filter, resume_token: String::new() };
     let mut started = false;
     loop {
         let error = match follow(client, &mut request, &mut started, output).await {
@@ -256,9 +237,7 @@ async fn export(
     let request = v1::ExportAuditRequest { workspace, filter };
     let responses = client.export_audit(request).await;
     let mut responses = std::pin::pin!(responses.map_err(CliError::reading)?);
-    let name = path
-        .as_ref()
-        .map_or("the export".to_owned(), |p| p.display().to_string());
+    let name = path.as_ref().map_or("the export".to_owned(), |p| p.display().to_string());
     let failed = |error: std::io::Error| CliError::no(format!("cannot write {name}: {error}"));
     let file = path.as_ref().map(std::fs::File::create).transpose();
     let mut file = file.map_err(failed)?;

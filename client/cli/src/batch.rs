@@ -88,11 +88,9 @@ impl StartCommand {
             StartCommand::Hold(start) => (Operation::Hold(Hold {}), start),
             StartCommand::Resume(start) => (Operation::Resume(Resume {}), start),
             StartCommand::Stop { outcome, start } => (Operation::Stop(Stop { outcome }), start),
-            StartCommand::Override {
-                to,
-                run_actions,
-                start,
-            } => (Operation::Override(Override { to, run_actions }), start),
+            StartCommand::Override { to, run_actions, start } => {
+                (Operation::Override(Override { to, run_actions }), start)
+            }
             StartCommand::Retry { new_key, start } => (Operation::Retry(Retry { new_key }), start),
             StartCommand::Skip(start) => (Operation::Skip(Skip {}), start),
             StartCommand::Signal { kind, data, start } => {
@@ -323,9 +321,8 @@ async fn results(
     args: &ResultsArgs,
     output: &mut Output,
 ) -> Result<Exit, CliError> {
-    let started = client
-        .start_download(v1::DownloadList::BatchResults, &args.number.to_string())
-        .await;
+    let started =
+        client.start_download(v1::DownloadList::BatchResults, &args.number.to_string()).await;
     started.map_err(CliError::reading)?;
     let outcome = args.outcome.map(OutcomeArg::wire);
     let fetch =

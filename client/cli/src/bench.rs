@@ -118,10 +118,8 @@ async fn prepare(client: &Client, output: &mut Output) -> Result<(), CliError> {
         Err(e) => return Err(CliError::reading(e)),
     }
     let answer = client.publish(JOURNEY, "bench").await?;
-    output.talk(format_args!(
-        "published the journey {} version {}",
-        answer.journey, answer.version
-    ));
+    output
+        .talk(format_args!("published the journey {} version {}", answer.journey, answer.version));
     Ok(())
 }
 

@@ -139,20 +139,11 @@ pub(super) async fn run(
         BroadcastCommand::Show(args) if args.wait => {
             return wait(&client, &args.name, output).await;
         }
-        BroadcastCommand::Show(args) => client
-            .broadcast(&args.name)
-            .await
-            .map_err(CliError::reading)?,
-        BroadcastCommand::Reschedule(RescheduleArgs {
-            broadcast,
-            at,
-            local,
-            now,
-        }) => {
-            let old = client
-                .broadcast(&broadcast.name)
-                .await
-                .map_err(CliError::reading)?;
+        BroadcastCommand::Show(args) => {
+            client.broadcast(&args.name).await.map_err(CliError::reading)?
+        }
+        BroadcastCommand::Reschedule(RescheduleArgs { broadcast, at, local, now }) => {
+            let old = client.broadcast(&broadcast.name).await.map_err(CliError::reading)?;
             let request = v1::RescheduleBroadcastRequest {
                 workspace: String::new(),
                 actor: broadcast.who.name().to_owned(),
@@ -204,10 +195,7 @@ async fn send(client: &Client, args: SendArgs, output: &mut Output) -> Result<Ex
     let sent = when_ready(output, || client.send_broadcast(request.clone())).await?;
     let broadcast = sent.broadcast.unwrap_or_default();
     if sent.duplicate {
-        output.talk(format_args!(
-            "broadcast {} already exists, and is not sent again",
-            args.name
-        ));
+        output.talk(format_args!("broadcast {} already exists, and is not sent again", args.name));
     }
     if args.wait {
         if !sent.duplicate && !broadcast.note.is_empty() {
@@ -243,15 +231,10 @@ async fn preview(
     }
     output.data(reach::table(&counts, "would be contacted"));
     if !content.at.is_empty() {
-        output.talk(format_args!(
-            "sending would start at {}",
-            show::time(Some(preview.starts_at))
-        ));
+        output.talk(format_args!("sending would start at {}", show::time(Some(preview.starts_at))));
     }
-    output.talk(format_args!(
-        "nothing was sent; to send, add --at-most {} or more",
-        counts.members
-    ));
+    output
+        .talk(format_args!("nothing was sent; to send, add --at-most {} or more", counts.members));
     Ok(Exit::Done)
 }
 

@@ -90,11 +90,7 @@ pub struct PlanArgs {
 }
 
 fn removal(node: u64, force: bool) -> ClusterChange {
-    if force {
-        ClusterChange::Remove(node)
-    } else {
-        ClusterChange::RemoveUnused(node)
-    }
+    if force { ClusterChange::Remove(node) } else { ClusterChange::RemoveUnused(node) }
 }
 
 impl PlanArgs {
@@ -125,12 +121,7 @@ pub struct HowArgs {
     #[command(flatten)]
     by: ActorArgs,
     /// Reason to record with the change
-    #[arg(
-        long,
-        value_name = "TEXT",
-        default_value = "",
-        hide_default_value = true
-    )]
+    #[arg(long, value_name = "TEXT", default_value = "", hide_default_value = true)]
     reason: String,
 }
 
@@ -183,12 +174,7 @@ pub struct ControlArgs {
     #[command(flatten)]
     by: ActorArgs,
     /// Reason to record with the change
-    #[arg(
-        long,
-        value_name = "TEXT",
-        default_value = "",
-        hide_default_value = true
-    )]
+    #[arg(long, value_name = "TEXT", default_value = "", hide_default_value = true)]
     reason: String,
 }
 
@@ -275,13 +261,7 @@ pub(super) async fn run(
             }
         }
         ClusterCommand::Apply(args) => {
-            return apply(
-                &client,
-                &args.wishes.wishes(&client).await?,
-                &args.how,
-                output,
-            )
-            .await;
+            return apply(&client, &args.wishes.wishes(&client).await?, &args.how, output).await;
         }
         ClusterCommand::Drain(args) => {
             return apply(
@@ -359,9 +339,8 @@ async fn apply(
     how: &HowArgs,
     output: &mut Output,
 ) -> Result<Exit, CliError> {
-    let begun = client
-        .cluster_apply(wishes, how.expected_layout, how.by.name(), &how.reason)
-        .await?;
+    let begun =
+        client.cluster_apply(wishes, how.expected_layout, how.by.name(), &how.reason).await?;
     let Some(change) = begun else {
         if output.json() {
             output.value(&serde_json::json!({ "change": null }));
@@ -388,9 +367,7 @@ async fn control(
     control: Control,
     output: &mut Output,
 ) -> Result<Exit, CliError> {
-    let change = client
-        .cluster_control(&args.id, control, args.by.name(), &args.reason)
-        .await?;
+    let change = client.cluster_control(&args.id, control, args.by.name(), &args.reason).await?;
     if output.json() {
         output.value(&serde_json::json!({ "change": json::change(&change) }));
     } else {

@@ -19,32 +19,23 @@ pub struct CredentialArgs {
 
 /// Parses `NAME=VALUE`.
 pub(super) fn assignment(text: &str) -> Result<(String, String), String> {
-    let (name, value) = text
-        .split_once('=')
-        .ok_or("expected a name, `=` and a value")?;
+    let (name, value) = text.split_once('=').ok_or("expected a name, `=` and a value")?;
     Ok((name.to_owned(), value.to_owned()))
 }
 
 impl CredentialArgs {
     pub(super) fn into_proto(self) -> Vec<v1::EndpointCredential> {
-        let files = self
-            .credential
-            .into_iter()
-            .map(|(name, file)| (name, String::new(), file));
-        let variables = self
-            .credential_env
-            .into_iter()
-            .map(|(name, env)| (name, env, String::new()));
+        let files = self.credential.into_iter().map(|(name, file)| (name, String::new(), file));
+        let variables =
+            self.credential_env.into_iter().map(|(name, env)| (name, env, String::new()));
         let all = files.chain(variables);
-        all.map(|(name, env, file)| v1::EndpointCredential { name, env, file })
-            .collect()
+        all.map(|(name, env, file)| v1::EndpointCredential { name, env, file }).collect()
     }
 }
 
 pub(super) fn to_json(credentials: &[v1::EndpointCredential]) -> Value {
     let all = credentials.iter();
-    all.map(|c| json!({ "name": c.name, "env": c.env, "file": c.file }))
-        .collect()
+    all.map(|c| json!({ "name": c.name, "env": c.env, "file": c.file })).collect()
 }
 
 /// The file, or `$VARIABLE`.

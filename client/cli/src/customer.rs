@@ -182,30 +182,18 @@ async fn set_consent(
     output: &mut Output,
 ) -> Result<(), CliError> {
     if !args.topic.is_empty() {
-        let choices: Vec<_> = args
-            .topic
-            .iter()
-            .map(|topic| (topic.as_str(), subscribed))
-            .collect();
-        let all = client
-            .set_topics(&args.customer, &choices, args.actor.name())
-            .await?;
+        let choices: Vec<_> = args.topic.iter().map(|topic| (topic.as_str(), subscribed)).collect();
+        let all = client.set_topics(&args.customer, &choices, args.actor.name()).await?;
         topics::print(&all, output);
         return Ok(());
     }
-    let entries = client
-        .set_consent(&args.customer, subscribed, args.actor.name())
-        .await?;
+    let entries = client.set_consent(&args.customer, subscribed, args.actor.name()).await?;
     if output.json() {
         let entries: Vec<_> = entries.iter().map(json::suppression).collect();
         output.value(&serde_json::json!({ "subscribed": subscribed, "suppressions": entries }));
         return Ok(());
     }
-    output.talk(if subscribed {
-        "subscribed"
-    } else {
-        "unsubscribed"
-    });
+    output.talk(if subscribed { "subscribed" } else { "unsubscribed" });
     for entry in &entries {
         output.talk(suppression_text(entry));
     }
@@ -266,16 +254,11 @@ fn text(customer: &v1::GetCustomerResponse) -> String {
     let conflicts = customer.conflicts.iter().map(linking::conflict_text);
     lines.extend(links.chain(conflicts).map(|line| format!("  {line}")));
     lines.push(format!("  {}", consent_text(customer.consent.as_ref())));
-    lines.extend(
-        customer
-            .email_check
-            .iter()
-            .map(|check| match check.delayed_until {
-                _ if !check.code.is_empty() => format!("  cannot be emailed: {}", check.reason),
-                None => "  can be emailed".to_owned(),
-                at => format!("  can be emailed from {}", show::time(at)),
-            }),
-    );
+    lines.extend(customer.email_check.iter().map(|check| match check.delayed_until {
+        _ if !check.code.is_empty() => format!("  cannot be emailed: {}", check.reason),
+        None => "  can be emailed".to_owned(),
+        at => format!("  can be emailed from {}", show::time(at)),
+    }));
     for (name, attribute) in &customer.attributes {
         lines.push(format!(
             "  {name}: {}, since {}",
@@ -285,17 +268,11 @@ fn text(customer: &v1::GetCustomerResponse) -> String {
     }
     for membership in customer.audiences.iter().filter(|m| m.member) {
         let since = show::time(Some(membership.since));
-        lines.push(format!(
-            "  in audience {} since {since}",
-            membership.audience
-        ));
+        lines.push(format!("  in audience {} since {since}", membership.audience));
     }
     for entry in &customer.waiting_entries {
         let since = show::time(Some(entry.since));
-        lines.push(format!(
-            "  waiting to enter {} since {since}",
-            entry.journey
-        ));
+        lines.push(format!("  waiting to enter {} since {since}", entry.journey));
     }
     for run in &customer.runs {
         let outcome = run.outcome.as_ref();

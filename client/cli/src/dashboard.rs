@@ -67,10 +67,7 @@ fn selection(text: &str) -> Result<DashboardSelection, &'static str> {
     let parts = text.split_once('=');
     let (title, value) =
         parts.ok_or("expected a filter's title and a value, such as Country=NL")?;
-    Ok(DashboardSelection {
-        title: title.to_owned(),
-        values: vec![value.to_owned()],
-    })
+    Ok(DashboardSelection { title: title.to_owned(), values: vec![value.to_owned()] })
 }
 
 /// `sojourn dashboard run`.

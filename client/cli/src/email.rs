@@ -25,10 +25,7 @@ pub(super) fn print(email: &Email, html: bool, output: &mut Output) {
         }
     }
     let body = email.text.as_deref().or(email.html.as_deref());
-    output.data(format_args!(
-        "\n{}",
-        printable(body.unwrap_or_default().trim_end())
-    ));
+    output.data(format_args!("\n{}", printable(body.unwrap_or_default().trim_end())));
 }
 
 pub(super) fn warn(warnings: &[String], output: &mut Output) {

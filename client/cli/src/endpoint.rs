@@ -112,11 +112,7 @@ pub(super) async fn run(
             let mut endpoint = v1::Endpoint {
                 name: put.name,
                 url: put.url,
-                definition: put
-                    .file
-                    .map(read_definition)
-                    .transpose()?
-                    .unwrap_or_default(),
+                definition: put.file.map(read_definition).transpose()?.unwrap_or_default(),
                 credentials: put.credentials.into_proto(),
                 secret_env: put.secret_env.unwrap_or_default(),
                 secret_file: put.secret_file.unwrap_or_default(),
@@ -131,14 +127,9 @@ pub(super) async fn run(
                 ..Default::default()
             };
             let uses_new_fields = !matches!(endpoint.definition.trim(), "" | "{}")
-                || endpoint
-                    .credentials
-                    .iter()
-                    .any(|c| !credentials::location(c).is_empty());
+                || endpoint.credentials.iter().any(|c| !credentials::location(c).is_empty());
             let reset = limits::keep_or_warn(&client, &mut endpoint).await?;
-            let saved = client
-                .put_endpoint_with_warnings(endpoint, put.by.name())
-                .await?;
+            let saved = client.put_endpoint_with_warnings(endpoint, put.by.name()).await?;
             for warning in saved.warnings.iter().chain(&reset) {
                 output.talk(format_args!("warning: {warning}"));
             }
@@ -153,10 +144,7 @@ pub(super) async fn run(
             if output.json() {
                 output.value(&json::endpoint(&endpoint));
             } else {
-                output.talk(format_args!(
-                    "endpoint {} is at {}",
-                    endpoint.name, endpoint.url
-                ));
+                output.talk(format_args!("endpoint {} is at {}", endpoint.name, endpoint.url));
             }
         }
         EndpointCommand::List => {
@@ -178,9 +166,7 @@ pub(super) async fn run(
         }
         EndpointCommand::Try(args) => return trial::run(&client, args, output).await,
         EndpointCommand::Delete(delete) => {
-            client
-                .delete_endpoint(&delete.name, delete.by.name())
-                .await?;
+            client.delete_endpoint(&delete.name, delete.by.name()).await?;
             output.talk(format_args!("endpoint {} deleted", delete.name));
         }
     }
@@ -204,15 +190,9 @@ fn describe(
     output: &mut Output,
 ) -> Result<(), CliError> {
     let name = &args.name;
-    let endpoint = all
-        .endpoints
-        .iter()
-        .find(|e| e.name == *name)
-        .ok_or_else(|| {
-            CliError::no(format!(
-                "there is no endpoint {name}; `sojourn endpoint list` shows them"
-            ))
-        })?;
+    let endpoint = all.endpoints.iter().find(|e| e.name == *name).ok_or_else(|| {
+        CliError::no(format!("there is no endpoint {name}; `sojourn endpoint list` shows them"))
+    })?;
     let state = all.states.iter().find(|s| s.name == *name);
     let operations = all.operations.iter().filter(|op| op.endpoint == *name);
     let operations: Vec<_> = operations.cloned().collect();
@@ -223,19 +203,12 @@ fn describe(
     } else if args.definition {
         output.data(endpoint.definition.trim_end());
     } else {
-        output.data(format_args!(
-            "endpoint    {name}\nurl         {}",
-            endpoint.url
-        ));
+        output.data(format_args!("endpoint    {name}\nurl         {}", endpoint.url));
         if let Some(state) = state {
             output.data(format_args!("breaker     {}", breaker(state)));
         }
         for one in &endpoint.credentials {
-            output.data(format_args!(
-                "credential  {} in {}",
-                one.name,
-                credentials::location(one)
-            ));
+            output.data(format_args!("credential  {} in {}", one.name, credentials::location(one)));
         }
         if !operations.is_empty() {
             output.data(format_args!("\n{}", operations_table(&operations)));
@@ -254,11 +227,7 @@ pub(super) fn operations_table(operations: &[v1::EndpointOperation]) -> Table {
             false => input.name.clone(),
         });
         let inputs = inputs.collect::<Vec<_>>().join(" ");
-        table.row([
-            operation.name.clone(),
-            inputs,
-            operation.description.clone(),
-        ]);
+        table.row([operation.name.clone(), inputs, operation.description.clone()]);
     }
     table
 }
@@ -281,9 +250,9 @@ fn milliseconds(flag: &str, time: Option<Duration>) -> Result<u32, CliError> {
             // The API would treat 0 as the default.
             Ok(0) => Err(CliError::usage(format!("--{flag} must be greater than 0"))),
             Ok(ms) => Ok(ms),
-            Err(_) => Err(CliError::usage(format!(
-                "--{flag} is too long, expected at most 49 days"
-            ))),
+            Err(_) => {
+                Err(CliError::usage(format!("--{flag} is too long, expected at most 49 days")))
+            }
         },
     }
 }
@@ -301,9 +270,7 @@ fn rate(rate: Option<f64>) -> Result<f64, CliError> {
     match rate {
         None => Ok(0.0),
         Some(rate) if rate.is_finite() && rate > 0.0 => Ok(rate),
-        Some(rate) => Err(CliError::usage(format!(
-            "--rate is {rate}, but must be greater than 0"
-        ))),
+        Some(rate) => Err(CliError::usage(format!("--rate is {rate}, but must be greater than 0"))),
     }
 }
 
@@ -339,9 +306,7 @@ fn table(answer: &v1::ListEndpointsResponse) -> Table {
                 .map_or_else(|| "3 days".to_owned(), |n| n.to_string()),
             timeout,
             or(e.concurrency, 16).to_string(),
-            Some(e.rate)
-                .filter(|r| *r > 0.0)
-                .map_or_else(|| "-".to_owned(), |r| format!("{r}/s")),
+            Some(e.rate).filter(|r| *r > 0.0).map_or_else(|| "-".to_owned(), |r| format!("{r}/s")),
             state.map_or_else(|| "-".to_owned(), breaker),
             state.map_or_else(|| "-".to_owned(), |s| show::count(s.running)),
             state.map_or_else(|| "-".to_owned(), |s| show::count(s.waiting)),
@@ -356,10 +321,7 @@ pub(super) async fn waited_for(
     execution: &v1::Execution,
 ) -> Vec<String> {
     let actions = execution.owed.iter().filter_map(|o| o.action.as_ref());
-    let to: BTreeSet<&str> = actions
-        .map(|a| a.to.as_str())
-        .filter(|to| !to.is_empty())
-        .collect();
+    let to: BTreeSet<&str> = actions.map(|a| a.to.as_str()).filter(|to| !to.is_empty()).collect();
     if to.is_empty() {
         return Vec::new();
     }
@@ -367,9 +329,7 @@ pub(super) async fn waited_for(
     let states = client.endpoint_states().await.unwrap_or_default().states;
     let waiting = states.iter().filter(|s| to.contains(s.name.as_str()));
     let waiting = waiting.filter(|s| s.breaker() != v1::Breaker::Closed);
-    waiting
-        .map(|s| format!("endpoint   {}: {}", s.name, breaker(s)))
-        .collect()
+    waiting.map(|s| format!("endpoint   {}: {}", s.name, breaker(s))).collect()
 }
 
 /// `closed`, or why nothing is sent, since when, and when the next attempt comes or what to do:

@@ -106,13 +106,9 @@ impl TimelineArgs {
     fn reference(self) -> Result<ExecutionRef, CliError> {
         match (self.customer, self.journey) {
             (Some(customer), None) => Ok(ExecutionRef::Customer(customer)),
-            (customer, journey) => RefArgs {
-                id: self.id,
-                customer,
-                journey,
-                instance: self.instance,
+            (customer, journey) => {
+                RefArgs { id: self.id, customer, journey, instance: self.instance }.reference()
             }
-            .reference(),
         }
     }
 }
@@ -280,10 +276,7 @@ pub(super) async fn run(
         ExecutionCommand::Weekly(args) => return weekly::run(&client, args, output).await,
         ExecutionCommand::Watch(args) => return watch(&client, args, output).await,
         ExecutionCommand::Show(args) => {
-            let answer = client
-                .get(&args.reference()?, read)
-                .await
-                .map_err(CliError::reading)?;
+            let answer = client.get(&args.reference()?, read).await.map_err(CliError::reading)?;
             let execution = answer.execution.unwrap_or_default();
             if output.json() {
                 output.value(&json::execution(&execution));
@@ -302,10 +295,7 @@ pub(super) async fn run(
             }
         }
         ExecutionCommand::Why(args) => {
-            let why = client
-                .why(&args.reference()?, read)
-                .await
-                .map_err(CliError::reading)?;
+            let why = client.why(&args.reference()?, read).await.map_err(CliError::reading)?;
             if output.json() {
                 output.value(&json::why(&why));
             } else {
@@ -344,9 +334,7 @@ pub(super) async fn run(
         ExecutionCommand::Retry(args) => {
             let command = args.by.command();
             let execution = args.execution.reference()?;
-            let answer = client
-                .retry_action(&execution, args.action, args.new_key, &command)
-                .await;
+            let answer = client.retry_action(&execution, args.action, args.new_key, &command).await;
             commanded(answer, &command, output)?;
         }
         ExecutionCommand::Skip(args) => {
@@ -376,11 +364,7 @@ fn commanded(
         return Ok(());
     }
     let execution = answer.execution.unwrap_or_default();
-    let again = if answer.duplicate {
-        " (already done)"
-    } else {
-        ""
-    };
+    let again = if answer.duplicate { " (already done)" } else { "" };
     output.data(format_args!(
         "{} is {} in {}, visit {}{again}",
         execution.id,
@@ -396,11 +380,7 @@ async fn list(
     args: ListArgs,
     output: &mut Output,
 ) -> Result<Exit, CliError> {
-    let limit = if args.limit == 0 {
-        usize::MAX
-    } else {
-        args.limit
-    };
+    let limit = if args.limit == 0 { usize::MAX } else { args.limit };
     let page_size = u32::try_from(limit.min(1_000)).unwrap_or(1_000);
     let f = args.filter;
     if limit > 1_000 && f.customer.is_none() {
@@ -460,10 +440,8 @@ async fn list(
             output.line(&json::execution(&e));
             continue;
         }
-        let stage = e
-            .outcome
-            .as_ref()
-            .map_or_else(|| e.stage.clone(), |o| format!("{} ({o})", e.stage));
+        let stage =
+            e.outcome.as_ref().map_or_else(|| e.stage.clone(), |o| format!("{} ({o})", e.stage));
         table.row([
             e.id.clone(),
             e.journey.clone(),
@@ -476,10 +454,7 @@ async fn list(
     }
     if let Some(journey) = f.journey.filter(|_| shown == 0) {
         // The server may have a warning that explains the empty result. `list_by` drops warnings, so get them from a count.
-        let filter = v1::ExecutionFilter {
-            journeys: vec![journey],
-            ..Default::default()
-        };
+        let filter = v1::ExecutionFilter { journeys: vec![journey], ..Default::default() };
         let counted = client.count(filter, false).await.unwrap_or_default();
         for warning in counted.warnings {
             output.talk(format_args!("warning: {warning}"));
@@ -493,9 +468,7 @@ async fn list(
         }
     }
     if more {
-        output.talk(format_args!(
-            "showing the first {shown}; raise --limit to see more"
-        ));
+        output.talk(format_args!("showing the first {shown}; raise --limit to see more"));
     }
     Ok(Exit::Done)
 }
@@ -554,10 +527,8 @@ async fn watch(
 ) -> Result<Exit, CliError> {
     let journey = args.journey.unwrap_or_default();
     let id = args.id.unwrap_or_default();
-    let seen = client
-        .watch(&journey, &id, args.customer.as_ref())
-        .await
-        .map_err(CliError::reading)?;
+    let seen =
+        client.watch(&journey, &id, args.customer.as_ref()).await.map_err(CliError::reading)?;
     let mut seen = std::pin::pin!(seen);
     let mut announced = false;
     while let Some(what) = seen.next().await {
@@ -574,10 +545,7 @@ async fn watch(
             Watched::Entry(entry) => entry_out(&entry, id.is_empty(), output),
         }
     }
-    Err(CliError::new(
-        Exit::Unreachable,
-        "the server ended the watch; start it again",
-    ))
+    Err(CliError::new(Exit::Unreachable, "the server ended the watch; start it again"))
 }
 
 /// Prints a timeline entry. Set `named` to include the execution ID when the output mixes several executions.

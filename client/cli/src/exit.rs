@@ -51,10 +51,7 @@ pub(super) struct CliError {
 
 impl CliError {
     pub fn new(exit: Exit, text: impl Into<String>) -> CliError {
-        CliError {
-            exit,
-            text: text.into(),
-        }
+        CliError { exit, text: text.into() }
     }
 
     pub fn no(text: impl Into<String>) -> CliError {
@@ -113,10 +110,7 @@ impl From<OpenError> for CliError {
 fn readable(error: &Error) -> String {
     let mut text = error.to_string();
     if text.is_empty() {
-        text = format!(
-            "the server returned {} without a message",
-            error.code().word()
-        );
+        text = format!("the server returned {} without a message", error.code().word());
     }
     match error.retry_after() {
         Some(after) if error.code() == Code::Overloaded => {

@@ -182,10 +182,7 @@ impl ExportArgs {
             Ok(text) if text.trim().is_empty() => Ok(None),
             Ok(text) => Ok(Some(text.trim().to_owned())),
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
-            Err(error) => Err(CliError::no(format!(
-                "cannot read {}: {error}",
-                path.display()
-            ))),
+            Err(error) => Err(CliError::no(format!("cannot read {}: {error}", path.display()))),
         }
     }
 }
@@ -246,12 +243,7 @@ async fn to_standard_output(job: &Job, output: &mut Output) -> Result<Option<Exp
         Err(error) => return failed(error),
     };
     job.save_position(&started)?;
-    Ok(Some(Exported {
-        started,
-        rows: pages.rows,
-        resumed: None,
-        notes,
-    }))
+    Ok(Some(Exported { started, rows: pages.rows, resumed: None, notes }))
 }
 
 fn report(job: &Job, exported: &Exported, output: &mut Output) {

@@ -192,10 +192,7 @@ fn customer(hook: &Hook) -> String {
         None if hook.form.is_some() => "email".to_owned(),
         None if !hook.document.is_empty() => "(in the document)".to_owned(),
         None => {
-            let each = hook
-                .customer
-                .iter()
-                .map(|i| format!("{}={}", i.name, i.value));
+            let each = hook.customer.iter().map(|i| format!("{}={}", i.name, i.value));
             each.collect::<Vec<_>>().join(" ")
         }
     }
@@ -261,23 +258,14 @@ fn print(found: &GetHookResponse, output: &mut Output) {
     if output.json() {
         let mut value = to_json(&hook);
         value["address"] = found.address.clone().into();
-        value["old_address"] = Some(&found.old_address)
-            .filter(|a| !a.is_empty())
-            .cloned()
-            .into();
+        value["old_address"] = Some(&found.old_address).filter(|a| !a.is_empty()).cloned().into();
         value["old_until"] = json::time(found.old_until);
-        value["secret"] = Some(&found.secret)
-            .filter(|s| !s.is_empty())
-            .cloned()
-            .into();
+        value["secret"] = Some(&found.secret).filter(|s| !s.is_empty()).cloned().into();
         value["deliveries"] = found.deliveries.iter().map(delivery).collect();
         value["failures"] = found.failures.iter().map(delivery).collect();
         value["warnings"] = found.warnings.clone().into();
         value["counts"] = counts_json(&found.counts);
-        value["write_key"] = Some(&found.write_key)
-            .filter(|key| !key.is_empty())
-            .cloned()
-            .into();
+        value["write_key"] = Some(&found.write_key).filter(|key| !key.is_empty()).cloned().into();
         output.value(&value);
         return;
     }
@@ -304,10 +292,7 @@ fn print(found: &GetHookResponse, output: &mut Output) {
         output.talk("no deliveries since the nodes started");
         return;
     }
-    let counts = found
-        .counts
-        .iter()
-        .map(|c| format!("{} {}", c.count, c.outcome));
+    let counts = found.counts.iter().map(|c| format!("{} {}", c.count, c.outcome));
     let counts = counts.collect::<Vec<_>>().join(", ");
     if !counts.is_empty() {
         output.talk(format_args!("since the nodes started: {counts}"));
@@ -341,9 +326,7 @@ fn print(found: &GetHookResponse, output: &mut Output) {
 
 fn to_json(hook: &Hook) -> Value {
     let map = |identifiers: &[sojourn_sdk::wire::Identifier]| -> Value {
-        let each = identifiers
-            .iter()
-            .map(|i| (i.name.clone(), Value::from(i.value.clone())));
+        let each = identifiers.iter().map(|i| (i.name.clone(), Value::from(i.value.clone())));
         Value::Object(each.collect())
     };
     json!({

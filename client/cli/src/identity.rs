@@ -172,13 +172,7 @@ async fn conflicts(client: &Client, output: &mut Output) -> Result<(), CliError>
     } else if all.is_empty() {
         output.talk("no conflicts");
     } else {
-        let headings = [
-            "identifier",
-            "belongs to",
-            "also sent for",
-            "since",
-            "reason",
-        ];
+        let headings = ["identifier", "belongs to", "also sent for", "since", "reason"];
         let mut table = Table::new(&headings.map(|heading| (heading, Align::Left)));
         for conflict in all {
             table.row([
@@ -222,9 +216,7 @@ async fn backfill(client: &Client, apply: bool, output: &mut Output) -> Result<(
         }
     } else {
         let identifiers = show::count(total.identifiers);
-        output.data(format_args!(
-            "customers: {customers}, identifiers to link: {identifiers}"
-        ));
+        output.data(format_args!("customers: {customers}, identifiers to link: {identifiers}"));
         if total.identifiers > 0 {
             output.talk("nothing was changed; add --yes to link them");
         }

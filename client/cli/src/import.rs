@@ -52,12 +52,7 @@ pub struct ImportArgs {
     history: bool,
     /// After importing history, let the live executions whose customers it changed react, with actions, unless there are
     /// more than N
-    #[arg(
-        long,
-        value_name = "N",
-        requires = "history",
-        conflicts_with = "resume"
-    )]
+    #[arg(long, value_name = "N", requires = "history", conflicts_with = "resume")]
     wake_at_most: Option<usize>,
     /// Send rows more than a day old without asking or warning, even if they trigger actions
     #[arg(long, short)]
@@ -150,12 +145,7 @@ async fn import_files(
     for note in &consent_notes {
         output.talk(format_args!("note: {note}"));
     }
-    titles::assign_types(
-        &client.with_deadline(args.patience),
-        &mut mapping,
-        &args.files,
-    )
-    .await?;
+    titles::assign_types(&client.with_deadline(args.patience), &mut mapping, &args.files).await?;
     let mut total = Summary::default();
     let mut files = Vec::new();
     let mut exit = Exit::Done;
@@ -181,19 +171,8 @@ async fn import_files(
     }
     titles.tell(&client, output).await;
     for batch in batches {
-        let mut source = batch
-            .open(&mapping, &mut titles, seen.linked.as_mut())
-            .await?;
-        let sent = send(
-            &client,
-            &batch,
-            &mut source,
-            args,
-            &mapping,
-            &mut seen,
-            output,
-        )
-        .await;
+        let mut source = batch.open(&mapping, &mut titles, seen.linked.as_mut()).await?;
+        let sent = send(&client, &batch, &mut source, args, &mapping, &mut seen, output).await;
         titles.of_source(&source);
         titles.tell(&client, output).await;
         let (summaries, end) = sent?;
@@ -220,11 +199,7 @@ async fn import_files(
         }
     }
     // Streamed input could not be scanned in advance, so print the consent notes that were found while sending it.
-    for note in consent
-        .notes()
-        .iter()
-        .filter(|note| !consent_notes.contains(note))
-    {
+    for note in consent.notes().iter().filter(|note| !consent_notes.contains(note)) {
         output.talk(format_args!("note: {note}"));
     }
     if exit == Exit::Done
@@ -282,22 +257,11 @@ async fn import_files(
 /// Guesses whether the file is a contact list rather than an event log. All rows must have the same type, and at least two
 /// other hints must apply, such as a type like `contact` or the lack of a time column.
 fn is_contact_list(mapping: &sojourn_formats::Mapping) -> bool {
-    const PEOPLE: [&str; 7] = [
-        "contact",
-        "customer",
-        "user",
-        "profile",
-        "member",
-        "subscriber",
-        "list",
-    ];
+    const PEOPLE: [&str; 7] =
+        ["contact", "customer", "user", "profile", "member", "subscriber", "list"];
     mapping.constant.as_ref().is_some_and(|kind| {
         let names_people = PEOPLE.iter().any(|word| kind.to_lowercase().contains(word));
-        let signs = [
-            names_people,
-            mapping.time.is_none(),
-            !mapping.attributes.is_empty(),
-        ];
+        let signs = [names_people, mapping.time.is_none(), !mapping.attributes.is_empty()];
         signs.into_iter().filter(|sign| *sign).count() >= 2
     })
 }
@@ -351,14 +315,8 @@ async fn send(
     let (size, counter) = source.extent();
     let visible = output.terminal() && !output.json();
     let mut progress = Progress::new(visible, &name, size, counter);
-    let mut rows = Rows {
-        client,
-        args,
-        summaries,
-        seen,
-        resume: resume.as_mut(),
-        saved: Instant::now(),
-    };
+    let mut rows =
+        Rows { client, args, summaries, seen, resume: resume.as_mut(), saved: Instant::now() };
     let end = rows.all(source, &mut progress, output).await;
     progress.end();
     for note in source.notes() {
@@ -382,9 +340,9 @@ async fn send(
         );
     }
     let end = match (end, &mut resume) {
-        (End::Complete, Some(resume)) => resume
-            .forget()
-            .map_or_else(End::Stopped, |()| End::Complete),
+        (End::Complete, Some(resume)) => {
+            resume.forget().map_or_else(End::Stopped, |()| End::Complete)
+        }
         (end @ (End::Interrupted | End::Stopped(_)), Some(resume)) => {
             resume.save()?;
             output.talk(format_args!(
@@ -412,9 +370,7 @@ fn go_on(resume: &Resume, source: &mut Source, output: &mut Output) -> Result<Su
         "{data}: resuming after row {}, as recorded in {state}",
         show::count(rows)
     ));
-    let skipped = source
-        .skip_rows(rows)
-        .map_err(|e| CliError::no(format!("{data}: {e}")))?;
+    let skipped = source.skip_rows(rows).map_err(|e| CliError::no(format!("{data}: {e}")))?;
     if skipped < rows {
         return Err(CliError::no(format!(
             "{data}: it has {skipped} rows, but {state} says that {rows} were imported; delete that file {}",

@@ -33,11 +33,7 @@ impl Incidents {
 
     /// Returns the causes with their counts, most frequent first.
     fn sorted(&self) -> Vec<(&(String, String, String), u64)> {
-        let mut kinds: Vec<_> = self
-            .kinds
-            .iter()
-            .map(|(kind, count)| (kind, *count))
-            .collect();
+        let mut kinds: Vec<_> = self.kinds.iter().map(|(kind, count)| (kind, *count)).collect();
         kinds.sort_by_key(|(_, count)| std::cmp::Reverse(*count));
         kinds
     }
@@ -52,18 +48,11 @@ impl Incidents {
         if self.all == 0 {
             return;
         }
-        let what = if self.all == 1 {
-            "incident"
-        } else {
-            "incidents"
-        };
+        let what = if self.all == 1 { "incident" } else { "incidents" };
         output.talk(format_args!("warning: {} {what}:", show::count(self.all)));
         let kinds = self.sorted();
         for ((journey, place, message), count) in kinds.iter().take(SHOWN) {
-            output.talk(format_args!(
-                "  {} × {journey}: {place}: {message}",
-                show::count(*count)
-            ));
+            output.talk(format_args!("  {} × {journey}: {place}: {message}", show::count(*count)));
         }
         if kinds.len() > SHOWN {
             output.talk("  … and others");
@@ -86,11 +75,7 @@ fn hash(execution: &str) -> u64 {
 
 impl Touched {
     pub fn see(&mut self, receipt: &Receipt) {
-        for part in receipt
-            .parts
-            .iter()
-            .filter(|part| !part.execution.is_empty())
-        {
+        for part in receipt.parts.iter().filter(|part| !part.execution.is_empty()) {
             if !self.journeys.contains(&part.journey) {
                 self.journeys.insert(part.journey.clone());
             }
@@ -147,10 +132,7 @@ mod tests {
         incidents.add("a", "y", "two");
         incidents.add("a", "y", "two");
         incidents.tell(&mut output);
-        assert_eq!(
-            captured.talk(),
-            "warning: 3 incidents:\n  2 × a: y: two\n  1 × a: x: one\n"
-        );
+        assert_eq!(captured.talk(), "warning: 3 incidents:\n  2 × a: y: two\n  1 × a: x: one\n");
         assert_eq!(incidents.json()[0]["count"], 2);
     }
 }

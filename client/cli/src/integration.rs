@@ -112,12 +112,7 @@ pub(super) async fn run(
 }
 
 fn table(columns: &[&str]) -> Table {
-    Table::new(
-        &columns
-            .iter()
-            .map(|name| (*name, Align::Left))
-            .collect::<Vec<_>>(),
-    )
+    Table::new(&columns.iter().map(|name| (*name, Align::Left)).collect::<Vec<_>>())
 }
 
 fn directions(incoming: bool, outgoing: bool) -> &'static str {
@@ -155,10 +150,7 @@ async fn list(client: &Client, output: &mut Output) -> Result<(), CliError> {
     if !integrations.is_empty() {
         let mut connected = table(&["integration", "preset", "direction", "url"]);
         for one in &integrations {
-            let preset = one
-                .preset
-                .as_ref()
-                .map_or("", |preset| preset.name.as_str());
+            let preset = one.preset.as_ref().map_or("", |preset| preset.name.as_str());
             let direction = directions(one.incoming, one.outgoing);
             connected.row([one.name.as_str(), preset, direction, one.url.as_str()]);
         }
@@ -186,18 +178,12 @@ async fn show(client: &Client, name: &str, output: &mut Output) -> Result<(), Cl
         return Ok(());
     }
     let presets = client.presets().await.map_err(CliError::reading)?;
-    let preset = presets
-        .into_iter()
-        .find(|one| one.name == name)
-        .ok_or_else(|| {
-            CliError::no(format!(
-                "there is no integration or preset {name}; `sojourn integration list` shows them"
-            ))
-        })?;
-    let unconnected = v1::Integration {
-        preset: Some(preset),
-        ..Default::default()
-    };
+    let preset = presets.into_iter().find(|one| one.name == name).ok_or_else(|| {
+        CliError::no(format!(
+            "there is no integration or preset {name}; `sojourn integration list` shows them"
+        ))
+    })?;
+    let unconnected = v1::Integration { preset: Some(preset), ..Default::default() };
     match output.json() {
         true => output
             .value(&serde_json::json!({ "preset": unconnected.preset.as_ref().map(preset_json) })),
@@ -214,10 +200,7 @@ fn describe(integration: &v1::Integration, output: &mut Output) {
     let name = &integration.name;
     output.data(format_args!("{}: {}", preset.title, preset.description));
     if name.is_empty() {
-        output.data(format_args!(
-            "not connected; run `sojourn integration add {}`",
-            preset.name
-        ));
+        output.data(format_args!("not connected; run `sojourn integration add {}`", preset.name));
     }
     if integration.incoming {
         output.data(format_args!(
@@ -225,10 +208,8 @@ fn describe(integration: &v1::Integration, output: &mut Output) {
         ));
     }
     if integration.rate > 0.0 {
-        output.data(format_args!(
-            "rate limit: {} signals per second on each node",
-            integration.rate
-        ));
+        output
+            .data(format_args!("rate limit: {} signals per second on each node", integration.rate));
     }
     if integration.outgoing {
         output.data(format_args!("outgoing: {}", integration.url));
@@ -236,10 +217,7 @@ fn describe(integration: &v1::Integration, output: &mut Output) {
     if !preset.settings.is_empty() {
         let mut settings = table(&["setting", "value", "description"]);
         for setting in &preset.settings {
-            let value = integration
-                .settings
-                .get(&setting.name)
-                .or(setting.default.as_ref());
+            let value = integration.settings.get(&setting.name).or(setting.default.as_ref());
             let value = value.map_or("-", String::as_str);
             settings.row([setting.name.as_str(), value, setting.description.as_str()]);
         }
@@ -248,10 +226,7 @@ fn describe(integration: &v1::Integration, output: &mut Output) {
     if !preset.credentials.is_empty() {
         let mut secrets = table(&["credential", "location", "description"]);
         for needed in &preset.credentials {
-            let given = integration
-                .credentials
-                .iter()
-                .find(|c| c.name == needed.name);
+            let given = integration.credentials.iter().find(|c| c.name == needed.name);
             let location = given.map_or_else(|| "-".to_owned(), credentials::location);
             secrets.row([needed.name.clone(), location, needed.description.clone()]);
         }
@@ -277,12 +252,7 @@ fn describe(integration: &v1::Integration, output: &mut Output) {
 }
 
 async fn add(client: &Client, args: AddArgs, output: &mut Output) -> Result<(), CliError> {
-    let files = args
-        .from
-        .as_deref()
-        .map(Files::read)
-        .transpose()
-        .map_err(CliError::no)?;
+    let files = args.from.as_deref().map(Files::read).transpose().map_err(CliError::no)?;
     let parts = match args.only {
         None => IntegrationParts::Unspecified,
         Some(Only::Both) => IntegrationParts::All,

@@ -198,10 +198,7 @@ pub(super) async fn run(
                 .await
                 .map_err(CliError::reading)?;
             if output.json() {
-                let mut value = answer
-                    .journey
-                    .as_ref()
-                    .map_or_else(|| json!({}), json::journey);
+                let mut value = answer.journey.as_ref().map_or_else(|| json!({}), json::journey);
                 value["version"] = answer.version.into();
                 value["text"] = answer.text.into();
                 if !answer.tests.is_empty() {
@@ -218,11 +215,7 @@ pub(super) async fn run(
                     show::count(info.active),
                     publish::live(&info)
                 ));
-                let text = if args.tests {
-                    &answer.tests
-                } else {
-                    &answer.text
-                };
+                let text = if args.tests { &answer.tests } else { &answer.text };
                 output.data(text.trim_end());
             }
             Ok(Exit::Done)
@@ -243,9 +236,7 @@ pub(super) async fn run(
         JourneyCommand::Delete(args) => {
             let client = global.client().await?;
             let version = args.version;
-            client
-                .delete_journey(&args.name, version, args.by.name())
-                .await?;
+            client.delete_journey(&args.name, version, args.by.name()).await?;
             let version =
                 version.map_or_else(String::new, |version| format!("version {version} of "));
             output.talk(format_args!("{version}{} deleted", args.name));
@@ -304,10 +295,7 @@ fn lint(args: &FilesArgs, output: &mut Output) -> Result<Exit, CliError> {
                 count_of(problems.len(), "warning")
             )),
             None => {
-                let errors = problems
-                    .iter()
-                    .filter(|p| p.severity == Severity::Error)
-                    .count();
+                let errors = problems.iter().filter(|p| p.severity == Severity::Error).count();
                 output.talk(format_args!(
                     "{}: it cannot be published: {}",
                     path.display(),
@@ -330,12 +318,7 @@ fn problem_json(p: &Problem) -> Value {
 }
 
 async fn list(global: &GlobalOpts, output: &mut Output) -> Result<Exit, CliError> {
-    let journeys = global
-        .client()
-        .await?
-        .journeys()
-        .await
-        .map_err(CliError::reading)?;
+    let journeys = global.client().await?.journeys().await.map_err(CliError::reading)?;
     if output.json() {
         output.value(&journeys.iter().map(json::journey).collect());
     } else if journeys.is_empty() {
@@ -380,12 +363,8 @@ async fn graph(
             }
         }
     } else {
-        let answer = global
-            .client()
-            .await?
-            .journey(&args.journey, None)
-            .await
-            .map_err(CliError::reading)?;
+        let answer =
+            global.client().await?.journey(&args.journey, None).await.map_err(CliError::reading)?;
         match Journey::compile_published(&answer.text) {
             Ok(checked) => Arc::new(checked.compiled),
             Err(_) => {

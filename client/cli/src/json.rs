@@ -28,10 +28,7 @@ pub(super) fn identifier(identifier: Option<&v1::Identifier>) -> Value {
 }
 
 fn position(position: Option<&v1::Position>) -> Value {
-    position.map_or(
-        Value::Null,
-        |p| json!({ "shard": p.shard, "index": p.index }),
-    )
+    position.map_or(Value::Null, |p| json!({ "shard": p.shard, "index": p.index }))
 }
 
 /// Parses embedded JSON, falling back to a string.
@@ -55,9 +52,7 @@ pub(super) fn execution(e: &v1::Execution) -> Value {
         })
         .collect();
     let values = |map: &std::collections::BTreeMap<String, v1::Value>| -> Map<String, Value> {
-        map.iter()
-            .map(|(k, v)| (k.clone(), value(Some(v))))
-            .collect()
+        map.iter().map(|(k, v)| (k.clone(), value(Some(v)))).collect()
     };
     let owed: Vec<Value> = e
         .owed
@@ -249,10 +244,7 @@ fn event(e: &v1::Event) -> Value {
             "variable",
             json!({ "name": v.name, "value": value(v.value.as_ref()), "changed": v.changed }),
         ),
-        Some(W::Kept(k)) => (
-            "kept",
-            json!({ "name": k.name, "value": value(k.value.as_ref()) }),
-        ),
+        Some(W::Kept(k)) => ("kept", json!({ "name": k.name, "value": value(k.value.as_ref()) })),
         Some(W::Seen(s)) => ("seen", json!({ "place": s.place, "step": s.step })),
         Some(W::Forgotten(f)) => ("forgotten", json!({ "place": f.place })),
         Some(W::Moved(m)) => {
@@ -261,10 +253,7 @@ fn event(e: &v1::Event) -> Value {
                     .map_or("other".to_owned(), |k| word(k.as_str_name(), "CAUSE_KIND_"));
                 present(json!({ "kind": kind, "place": c.place, "by": c.by.as_ref().map(by) }))
             });
-            (
-                "moved",
-                json!({ "from": m.from, "to": m.to, "visit": m.visit, "cause": cause }),
-            )
+            ("moved", json!({ "from": m.from, "to": m.to, "visit": m.visit, "cause": cause }))
         }
         Some(W::Migrated(m)) => (
             "migrated",
@@ -297,14 +286,12 @@ fn event(e: &v1::Event) -> Value {
         }
         Some(W::Unmatched(u)) => ("unmatched", json!({ "type": u.r#type })),
         Some(W::Assigned(a)) => ("assigned", assigned(a)),
-        Some(W::GoalReached(g)) => (
-            "goal_reached",
-            json!({ "within": g.within, "stage": g.stage }),
-        ),
-        Some(W::Credited(c)) => (
-            "credited",
-            json!({ "split": c.split, "group": c.group, "version": c.version }),
-        ),
+        Some(W::GoalReached(g)) => {
+            ("goal_reached", json!({ "within": g.within, "stage": g.stage }))
+        }
+        Some(W::Credited(c)) => {
+            ("credited", json!({ "split": c.split, "group": c.group, "version": c.version }))
+        }
         Some(W::TimeRepaired(r)) => (
             "time_repaired",
             json!({ "patterns": r.patterns.iter().map(|p| p.place.as_str()).collect::<Value>() }),
@@ -315,32 +302,27 @@ fn event(e: &v1::Event) -> Value {
                 "experiments": i.experiments.iter().map(assigned).collect::<Value>(),
                 "patterns": i.patterns.iter().map(|p| p.place.as_str()).collect::<Value>() }),
         ),
-        Some(W::Unrendered(u)) => (
-            "unrendered",
-            json!({ "action": u.action.as_ref().map(action), "error": u.error }),
-        ),
+        Some(W::Unrendered(u)) => {
+            ("unrendered", json!({ "action": u.action.as_ref().map(action), "error": u.error }))
+        }
         Some(W::Overdue(o)) => ("overdue", json!({ "place": o.place })),
         Some(W::Stalled(_)) => ("stalled", json!({})),
-        Some(W::Incident(i)) => (
-            "incident",
-            json!({ "place": i.place, "message": i.message, "action": i.action }),
-        ),
-        Some(W::IncidentCleared(c)) => (
-            "incident_cleared",
-            json!({ "incident": c.incident, "by": c.by.as_ref().map(by) }),
-        ),
+        Some(W::Incident(i)) => {
+            ("incident", json!({ "place": i.place, "message": i.message, "action": i.action }))
+        }
+        Some(W::IncidentCleared(c)) => {
+            ("incident_cleared", json!({ "incident": c.incident, "by": c.by.as_ref().map(by) }))
+        }
         Some(W::Retried(r)) => (
             "retried",
             json!({ "action": r.action, "new_key": r.new_key, "by": r.by.as_ref().map(by) }),
         ),
-        Some(W::Claimed(c)) => (
-            "claimed",
-            json!({ "action": c.action, "to": c.to, "by": c.by.as_ref().map(by) }),
-        ),
-        Some(W::Skipped(s)) => (
-            "skipped",
-            json!({ "action": s.action, "by": s.by.as_ref().map(by) }),
-        ),
+        Some(W::Claimed(c)) => {
+            ("claimed", json!({ "action": c.action, "to": c.to, "by": c.by.as_ref().map(by) }))
+        }
+        Some(W::Skipped(s)) => {
+            ("skipped", json!({ "action": s.action, "by": s.by.as_ref().map(by) }))
+        }
         Some(W::Refused(r)) => ("refused", json!({ "reason": r.reason })),
         Some(W::Held(b)) => ("held", by(b)),
         Some(W::Resumed(b)) => ("resumed", by(b)),

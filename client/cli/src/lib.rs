@@ -301,10 +301,8 @@ pub async fn run(
 ) -> Exit {
     output.for_programs(global.json);
     // These commands handle Ctrl-C themselves, to report their progress.
-    let own_interrupt = matches!(
-        &command,
-        Command::Signal(signal::SignalCommand::Import(_)) | Command::Apply(_)
-    );
+    let own_interrupt =
+        matches!(&command, Command::Signal(signal::SignalCommand::Import(_)) | Command::Apply(_));
     let work = boxed(command, global, root, output);
     let done = if own_interrupt {
         work.await
@@ -415,12 +413,6 @@ impl Standalone {
     ) -> Result<Exit, clap::Error> {
         use clap::{CommandFactory as _, Parser as _};
         let parsed = Standalone::try_parse_from(args)?;
-        Ok(run(
-            parsed.command,
-            &parsed.global,
-            Standalone::command(),
-            output,
-        )
-        .await)
+        Ok(run(parsed.command, &parsed.global, Standalone::command(), output).await)
     }
 }

@@ -137,10 +137,7 @@ impl MappingArgs {
             None => Default::default(),
             Some(path) => {
                 let text = sojourn_formats::read_text(path).map_err(|e| {
-                    CliError::usage(format!(
-                        "the mapping {} cannot be read: {e}",
-                        path.display()
-                    ))
+                    CliError::usage(format!("the mapping {} cannot be read: {e}", path.display()))
                 })?;
                 ReadSettings::parse_toml(&text).map_err(|e| {
                     CliError::usage(format!("the mapping {} is not valid: {e}", path.display()))

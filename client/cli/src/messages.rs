@@ -45,10 +45,8 @@ pub(crate) async fn of_customer(
     args: MessagesArgs,
     output: &mut Output,
 ) -> Result<(), CliError> {
-    let request = v1::ListMessagesRequest {
-        customer: Some(args.customer.wire()),
-        ..Default::default()
-    };
+    let request =
+        v1::ListMessagesRequest { customer: Some(args.customer.wire()), ..Default::default() };
     list(client, request, &args.filter, output).await
 }
 
@@ -61,10 +59,7 @@ pub(crate) async fn of_broadcast(
         let started = client.start_download(DownloadList::Customers, "").await;
         started.map_err(CliError::reading)?;
     }
-    let request = v1::ListMessagesRequest {
-        broadcast: args.name,
-        ..Default::default()
-    };
+    let request = v1::ListMessagesRequest { broadcast: args.name, ..Default::default() };
     list(client, request, &args.filter, output).await
 }
 
@@ -76,25 +71,13 @@ async fn list(
 ) -> Result<(), CliError> {
     let only = filter.only.as_deref().unwrap_or_default().to_uppercase();
     request.set_only(MessageStatus::from_str_name(&format!("{PREFIX}{only}")).unwrap_or_default());
-    let mut room = if filter.limit == 0 {
-        usize::MAX
-    } else {
-        filter.limit
-    };
+    let mut room = if filter.limit == 0 { usize::MAX } else { filter.limit };
     request.page_size = room.min(PAGE) as u32;
-    let owner = if request.customer.is_some() {
-        "journey"
-    } else {
-        "customer"
-    };
+    let owner = if request.customer.is_some() { "journey" } else { "customer" };
     let mut table =
         Table::new(&["time", owner, "to", "message", "result"].map(|name| (name, Align::Left)));
-    let fetch = |page_token| {
-        client.messages(v1::ListMessagesRequest {
-            page_token,
-            ..request.clone()
-        })
-    };
+    let fetch =
+        |page_token| client.messages(v1::ListMessagesRequest { page_token, ..request.clone() });
     let (mut pager, mut is_cut) = (Pager::reading(), false);
     while room > 0
         && let Some(page) = pager.next(fetch).await?
@@ -114,11 +97,7 @@ async fn list(
                     None => show::identifier(message.customer.as_ref()),
                 },
                 message.address.clone(),
-                names
-                    .into_iter()
-                    .find(|name| !name.is_empty())
-                    .cloned()
-                    .unwrap_or_default(),
+                names.into_iter().find(|name| !name.is_empty()).cloned().unwrap_or_default(),
                 result(message),
             ]);
         }

@@ -48,11 +48,7 @@ impl GlobalOpts {
             .connect()
             .await
             .map_err(|e| {
-                if e.is_invalid() {
-                    CliError::usage(e.to_string())
-                } else {
-                    CliError::reading(e)
-                }
+                if e.is_invalid() { CliError::usage(e.to_string()) } else { CliError::reading(e) }
             })
     }
 }
@@ -61,23 +57,13 @@ impl GlobalOpts {
 #[derive(Clone, Debug, clap::Args)]
 pub(crate) struct ActorArgs {
     /// Name to record as the author of this change
-    #[arg(
-        long,
-        env = "USER",
-        default_value = "operator",
-        value_name = "WHO",
-        hide_env = true
-    )]
+    #[arg(long, env = "USER", default_value = "operator", value_name = "WHO", hide_env = true)]
     pub(crate) actor: String,
 }
 
 impl ActorArgs {
     /// Falls back to the default if `USER` is set but empty.
     pub(crate) fn name(&self) -> &str {
-        if self.actor.is_empty() {
-            "operator"
-        } else {
-            &self.actor
-        }
+        if self.actor.is_empty() { "operator" } else { &self.actor }
     }
 }

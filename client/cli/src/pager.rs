@@ -45,18 +45,12 @@ pub(crate) struct Pager {
 impl Pager {
     /// For a method that changes nothing.
     pub fn reading() -> Pager {
-        Pager {
-            token: Some(String::new()),
-            to_error: CliError::reading,
-        }
+        Pager { token: Some(String::new()), to_error: CliError::reading }
     }
 
     /// For a method that may change data, so that a failure can leave its outcome unknown.
     pub fn writing() -> Pager {
-        Pager {
-            to_error: CliError::from,
-            ..Pager::reading()
-        }
+        Pager { to_error: CliError::from, ..Pager::reading() }
     }
 
     /// Calls `fetch` with the next page's token. Returns `None` after the last page; an empty page may not be the last.
@@ -106,10 +100,9 @@ mod tests {
 
     #[tokio::test]
     async fn only_a_failed_write_has_an_unknown_outcome() {
-        for (mut pager, exit) in [
-            (Pager::reading(), Exit::Unreachable),
-            (Pager::writing(), Exit::Unknown),
-        ] {
+        for (mut pager, exit) in
+            [(Pager::reading(), Exit::Unreachable), (Pager::writing(), Exit::Unknown)]
+        {
             let error = Error::new(Code::Deadline, "too late").unknown();
             let page = pager.next(|_| ready(Err::<v1::BackfillResponse, _>(error)));
             assert_eq!(page.await.map_err(|error| error.exit), Err(exit));

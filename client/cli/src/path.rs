@@ -120,10 +120,7 @@ pub(super) async fn run(
 ) -> Result<Exit, CliError> {
     match command {
         PathCommand::Overview(args) => {
-            let wanted = Wanted {
-                top: Some(args.top),
-                ..Wanted::of(overview::REPORTS)
-            };
+            let wanted = Wanted { top: Some(args.top), ..Wanted::of(overview::REPORTS) };
             let found = args.log.reports(wanted, global, output).await?;
             output.data(overview::text(&found, args.top)?);
         }
@@ -132,19 +129,13 @@ pub(super) async fn run(
                 let started = global.client().await?.start_paths_download().await;
                 started.map_err(CliError::reading)?;
             }
-            let wanted = Wanted {
-                cases: Some(args.top),
-                ..Wanted::of(report::key::CASES.name())
-            };
+            let wanted = Wanted { cases: Some(args.top), ..Wanted::of(report::key::CASES.name()) };
             let found = args.log.reports(wanted, global, output).await?;
             customers::show(&found, output)?;
         }
         PathCommand::Signal(args) => return signal::run(&args, global, output).await,
         PathCommand::Graph(args) => {
-            let found = args
-                .log
-                .reports(Wanted::of(graph::REPORTS), global, output)
-                .await?;
+            let found = args.log.reports(Wanted::of(graph::REPORTS), global, output).await?;
             let graph = graph::graph(&found, args.edges, args.to)?;
             output.data(graph.text);
             if graph.left_out > 0 {
@@ -155,10 +146,7 @@ pub(super) async fn run(
             }
         }
         PathCommand::Report(args) => {
-            let found = args
-                .log
-                .reports(Wanted::of(&args.report), global, output)
-                .await?;
+            let found = args.log.reports(Wanted::of(&args.report), global, output).await?;
             output.value(&found.into_json(&args.report));
         }
         PathCommand::Compare(args) => compare::run(&args, global, output).await?,

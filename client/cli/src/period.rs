@@ -70,11 +70,7 @@ impl TimeArg {
 
 /// Stands in for a time that is too far in the past or the future to represent.
 fn limit(is_past: bool) -> Timestamp {
-    if is_past {
-        Timestamp::MIN
-    } else {
-        Timestamp::MAX
-    }
+    if is_past { Timestamp::MIN } else { Timestamp::MAX }
 }
 
 /// Reads a length of time such as `7d`, in microseconds.
@@ -112,11 +108,7 @@ fn range(text: &str) -> Result<TimeRange, String> {
     let (from, to) = ends.ok_or_else(|| {
         format!("{text:?} is not a valid period; expected one such as 7d, 2026-11-21 or 2026-11-01..2026-11-30")
     })?;
-    let parse = |end: &str| {
-        (!end.is_empty())
-            .then(|| end.parse::<TimeArg>())
-            .transpose()
-    };
+    let parse = |end: &str| (!end.is_empty()).then(|| end.parse::<TimeArg>()).transpose();
     let from = parse(from)?;
     let to = parse(to)?.map(|to| match to {
         TimeArg::Day(day) => TimeArg::Day(day.tomorrow().unwrap_or(day)),
@@ -154,11 +146,7 @@ mod tests {
             // This local time does not exist, because daylight saving time starts.
             ("2026-03-29T02:30", "2026-03-29T01:30:00Z", true),
             ("2026-12-01T10:00Z", "2026-12-01T10:00:00Z", false),
-            (
-                "2026-12-01T10:00:00.5-05:00",
-                "2026-12-01T15:00:00.5Z",
-                false,
-            ),
+            ("2026-12-01T10:00:00.5-05:00", "2026-12-01T15:00:00.5Z", false),
         ] {
             let time: TimeArg = text.parse().unwrap();
             assert_eq!(time.micros(&zone), micros(expected), "{text}");
@@ -173,24 +161,13 @@ mod tests {
         for (text, hours) in [("now", 0), ("7d", 168), ("1d12h", 36), ("-2h", -2)] {
             let before = now();
             let time = text.parse::<TimeArg>().unwrap().micros(&TimeZone::UTC);
-            assert!(
-                (before..=now()).contains(&(time + hours * 3_600_000_000)),
-                "{text}"
-            );
+            assert!((before..=now()).contains(&(time + hours * 3_600_000_000)), "{text}");
         }
     }
 
     #[test]
     fn the_error_lists_the_accepted_forms() {
-        for text in [
-            "",
-            "yesterday",
-            "7",
-            "7y",
-            "10:00",
-            "2026-02-30",
-            "2026-12-01T25:00",
-        ] {
+        for text in ["", "yesterday", "7", "7y", "10:00", "2026-02-30", "2026-12-01T25:00"] {
             let error = text.parse::<TimeArg>().unwrap_err();
             for part in ["not a valid time", "2026-11-21", "T10:00:00Z", "7d", "now"] {
                 assert!(error.contains(part), "{text}: {error}");

@@ -43,9 +43,7 @@ pub struct NamedArgs {
 
 pub(crate) fn read(file: &Path) -> io::Result<Vec<u8>> {
     let mut data = Vec::new();
-    std::fs::File::open(file)?
-        .take(PICTURE_BYTES as u64 + 1)
-        .read_to_end(&mut data)?;
+    std::fs::File::open(file)?.take(PICTURE_BYTES as u64 + 1).read_to_end(&mut data)?;
     if data.len() > PICTURE_BYTES {
         return Err(io::Error::other("it is larger than 1 MiB; scale it down"));
     }
@@ -59,23 +57,15 @@ pub(super) async fn run(
 ) -> Result<Exit, CliError> {
     let client = global.client().await?;
     match command {
-        PictureCommand::Put {
-            picture,
-            file,
-            replace,
-        } => {
+        PictureCommand::Put { picture, file, replace } => {
             let NamedArgs { name, actor } = picture;
             let data = read(&file)
                 .map_err(|why| CliError::no(format!("cannot read {}: {why}", file.display())))?;
-            let saved = client
-                .put_picture(&name, data, replace, actor.name())
-                .await?;
+            let saved = client.put_picture(&name, data, replace, actor.name()).await?;
             if output.json() {
                 output.value(&to_json(&saved));
             }
-            output.talk(format_args!(
-                "picture saved; use it as ![Description](picture:{name})"
-            ));
+            output.talk(format_args!("picture saved; use it as ![Description](picture:{name})"));
         }
         PictureCommand::List => {
             let pictures = client.pictures().await.map_err(CliError::reading)?;

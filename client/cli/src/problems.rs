@@ -32,21 +32,14 @@ pub(crate) fn tell(path: &Path, problems: &[Problem], output: &mut Output) {
 
 /// Prints the problems that a server found.
 pub(crate) fn tell_wire(file: &str, problems: &[v1::Problem], output: &mut Output) {
-    tell_all(
-        problems.iter().map(|p| (file.to_owned(), p.clone())),
-        output,
-    );
+    tell_all(problems.iter().map(|p| (file.to_owned(), p.clone())), output);
 }
 
 /// Prints the problems of several files.
 pub(crate) fn tell_all(problems: impl Iterator<Item = Located>, output: &mut Output) {
     let problems = Vec::from_iter(problems);
     let wording = |p: &v1::Problem| {
-        (
-            String::from_iter(p.message.split('`').step_by(2)),
-            p.help.clone(),
-            p.warning,
-        )
+        (String::from_iter(p.message.split('`').step_by(2)), p.help.clone(), p.warning)
     };
     let mut groups: BTreeMap<_, Vec<&Located>> = BTreeMap::new();
     for one in &problems {
@@ -72,9 +65,7 @@ pub(crate) fn tell_all(problems: impl Iterator<Item = Located>, output: &mut Out
 fn difference(first: &Located, (file, p): &Located) -> String {
     let parts = p.message.split('`').zip(first.1.message.split('`'));
     let mut words = Vec::from_iter(
-        parts
-            .filter(|(own, first)| own != first)
-            .map(|(own, _)| format!("`{own}`")),
+        parts.filter(|(own, first)| own != first).map(|(own, _)| format!("`{own}`")),
     );
     match (*file == first.0, p.line) {
         (true, 0) => {}
@@ -97,12 +88,7 @@ fn in_full((file, p): &Located) -> String {
         line => format!("{file}:{line}:{}", p.column),
     };
     let severity = if p.warning { "warning" } else { "error" };
-    let mut parts = vec![
-        place.as_str(),
-        severity,
-        p.path.as_str(),
-        p.message.as_str(),
-    ];
+    let mut parts = vec![place.as_str(), severity, p.path.as_str(), p.message.as_str()];
     parts.retain(|part| !part.is_empty());
     match p.help.as_str() {
         "" => parts.join(": "),

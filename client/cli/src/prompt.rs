@@ -9,10 +9,7 @@ async fn read(
 ) -> Result<String, CliError> {
     let (sender, receiver) = tokio::sync::oneshot::channel();
     std::thread::spawn(move || sender.send(ask()));
-    let answer = receiver
-        .await
-        .map_err(std::io::Error::other)
-        .and_then(|read| read);
+    let answer = receiver.await.map_err(std::io::Error::other).and_then(|read| read);
     let answer = answer.map_err(|error| match error.kind() {
         std::io::ErrorKind::Interrupted => CliError::new(Exit::Interrupted, "interrupted"),
         _ => CliError::usage(format!("cannot read the input: {error}")),

@@ -78,12 +78,7 @@ fn rule(text: &str) -> Result<LoginRule, String> {
         let (claim, value) = condition.split_once('=')?;
         let [claim, value, workspace, profile] =
             [claim, value, workspace, profile].map(str::to_owned);
-        Some(LoginRule {
-            claim,
-            value,
-            workspace,
-            profile,
-        })
+        Some(LoginRule { claim, value, workspace, profile })
     };
     parse().ok_or_else(|| "expected a rule such as groups=marketing:default:standard".to_owned())
 }

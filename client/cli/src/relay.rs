@@ -88,9 +88,7 @@ pub(super) async fn run(
                 }
                 password = prompt::secret_text("Password", INPUT_BYTES).await?;
             }
-            client
-                .put_email_setup(new, &password, args.actor.name())
-                .await?
+            client.put_email_setup(new, &password, args.actor.name()).await?
         }
         RelayCommand::Delete(args) => client.delete_email_setup(args.actor.name()).await?,
         RelayCommand::Test { to } => {
@@ -99,10 +97,7 @@ pub(super) async fn run(
             if output.json() {
                 output.value(&json!({ "reply": reply }));
             }
-            output.talk(format_args!(
-                "test email sent: {}",
-                email::printable(&reply)
-            ));
+            output.talk(format_args!("test email sent: {}", email::printable(&reply)));
             return Ok(Exit::Done);
         }
     };

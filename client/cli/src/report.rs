@@ -217,11 +217,7 @@ impl Report {
                     ways: f
                         .ways
                         .into_iter()
-                        .map(|w| Way {
-                            place: w.place,
-                            by_hand: w.by_hand,
-                            count: w.count,
-                        })
+                        .map(|w| Way { place: w.place, by_hand: w.by_hand, count: w.count })
                         .collect(),
                 })
                 .collect(),
@@ -282,13 +278,8 @@ impl Report {
                 _ => dropped += ended.count,
             }
         }
-        let [all, converted, dropped, active] = [
-            converted + dropped + self.active,
-            converted,
-            dropped,
-            self.active,
-        ]
-        .map(show::count);
+        let [all, converted, dropped, active] =
+            [converted + dropped + self.active, converted, dropped, self.active].map(show::count);
         format!("{converted} of {all} converted, {dropped} dropped off, {active} in progress")
     }
 
@@ -310,11 +301,7 @@ impl Report {
             }
         }
         if self.incidents > 0 {
-            let what = if self.of_server {
-                "with an incident"
-            } else {
-                "incidents"
-            };
+            let what = if self.of_server { "with an incident" } else { "incidents" };
             text.push_str(&format!(", {} {what}", show::count(self.incidents)));
         }
         for cap in &self.entry_caps {
@@ -331,10 +318,7 @@ impl Report {
         ];
         let has_migrations = self.migrated_in + self.migrated_out > 0;
         if has_migrations {
-            columns.extend([
-                ("migrated in", Align::Right),
-                ("migrated out", Align::Right),
-            ]);
+            columns.extend([("migrated in", Align::Right), ("migrated out", Align::Right)]);
         }
         let mut stages = Table::new(&columns);
         for s in &self.stages {

@@ -128,9 +128,7 @@ pub(super) async fn run(
                 output
                     .value(&json!({ "key_id": key, "encrypted": count, "unreadable": unreadable }));
             } else {
-                output.talk(format_args!(
-                    "values encrypted again under the key {key}: {count}"
-                ));
+                output.talk(format_args!("values encrypted again under the key {key}: {count}"));
             }
             if !done.unreadable.is_empty() {
                 return Err(CliError::no(format!(

@@ -136,9 +136,7 @@ pub(crate) async fn pause(
 async fn discard(client: &Client, args: &DiscardArgs, output: &mut Output) -> Result<(), CliError> {
     let (scope, journey) = (&args.change.scope, args.journey.as_deref());
     let mut before = client.sending_status(scope.get(), !args.yes).await?;
-    before
-        .waiting
-        .retain(|row| journey.is_none_or(|name| row.journey == name));
+    before.waiting.retain(|row| journey.is_none_or(|name| row.journey == name));
     let pause = scope.pause(&before).ok_or_else(|| {
         CliError::no(match scope.cluster {
             true => "the cluster is not paused; run `sojourn sending pause --cluster` first",
@@ -183,10 +181,7 @@ fn total(status: &SendingStatus) -> u64 {
 pub(crate) fn waiting(status: &SendingStatus) -> String {
     let bound = if status.partial { "at least " } else { "" };
     let plural = if total(status) == 1 { "" } else { "s" };
-    format!(
-        "{bound}{} waiting message{plural}",
-        show::count(total(status))
-    )
+    format!("{bound}{} waiting message{plural}", show::count(total(status)))
 }
 
 fn print(status: &SendingStatus, output: &mut Output) {
@@ -199,11 +194,7 @@ fn print(status: &SendingStatus, output: &mut Output) {
     for pause in &status.pauses {
         output.data(describe(pause));
     }
-    output.data(format_args!(
-        "{}, {} in flight",
-        waiting(status),
-        show::count(status.in_flight)
-    ));
+    output.data(format_args!("{}, {} in flight", waiting(status), show::count(status.in_flight)));
     let mut table = Table::new(&[
         ("workspace", Align::Left),
         ("journey", Align::Left),
@@ -211,12 +202,7 @@ fn print(status: &SendingStatus, output: &mut Output) {
         ("waiting", Align::Right),
     ]);
     for row in &status.waiting {
-        table.row([
-            &row.workspace,
-            &row.journey,
-            &row.kind,
-            &show::count(row.count),
-        ]);
+        table.row([&row.workspace, &row.journey, &row.kind, &show::count(row.count)]);
     }
     if !table.is_empty() {
         output.data(format_args!("\n{table}"));
@@ -229,20 +215,15 @@ fn describe(pause: &SendingPause) -> String {
         CLUSTER => "the whole cluster".to_owned(),
         workspace => format!("workspace {workspace}"),
     };
-    let mut text = format!(
-        "sending is paused in {place}\n  since: {}",
-        show::time(Some(pause.since))
-    );
+    let mut text =
+        format!("sending is paused in {place}\n  since: {}", show::time(Some(pause.since)));
     if pause.holds_timers {
         text += "\n  timers: held until `sojourn cluster release`";
     }
-    let discarded = pause
-        .discard
-        .as_ref()
-        .map(|discard| match discard.finished {
-            true => show::count(discard.discarded),
-            false => "in progress".to_owned(),
-        });
+    let discarded = pause.discard.as_ref().map(|discard| match discard.finished {
+        true => show::count(discard.discarded),
+        false => "in progress".to_owned(),
+    });
     for (name, value) in [
         ("by", &pause.actor),
         ("reason", &pause.reason),
@@ -282,10 +263,7 @@ mod tests {
     fn a_discard_warns_only_if_some_customers_were_not_checked() {
         for partial in [false, true] {
             let (mut output, captured) = Output::captured();
-            let status = SendingStatus {
-                partial,
-                ..SendingStatus::default()
-            };
+            let status = SendingStatus { partial, ..SendingStatus::default() };
             print_remaining(&status, &mut output);
             assert_eq!(captured.talk().contains("may still be waiting"), partial);
         }

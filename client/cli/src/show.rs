@@ -53,11 +53,7 @@ pub(super) fn decimal(number: f64, digits: usize) -> String {
     let (whole, fraction) = text.split_once('.').unwrap_or((&text, ""));
     let whole = whole.parse().map_or_else(|_| whole.to_owned(), count);
     let sign = if number < 0.0 { "-" } else { "" };
-    if fraction.is_empty() {
-        format!("{sign}{whole}")
-    } else {
-        format!("{sign}{whole}.{fraction}")
-    }
+    if fraction.is_empty() { format!("{sign}{whole}") } else { format!("{sign}{whole}.{fraction}") }
 }
 
 /// Formats a duration in its two largest units: `8 d 7 h`, `4 min 12 s`, `0.582 s`.
@@ -189,22 +185,15 @@ pub(super) fn event(event: &v1::Event) -> String {
         None => String::new(),
     };
     match &event.what {
-        Some(W::Started(e)) => format!(
-            "started in {} (version {}, run {})",
-            e.stage, e.version, e.run
-        ),
-        Some(W::Fact(e)) => format!(
-            "fact {} = {}{}",
-            e.path,
-            value(e.value.as_ref()),
-            unchanged(e.changed)
-        ),
-        Some(W::Variable(e)) => format!(
-            "variable {} = {}{}",
-            e.name,
-            value(e.value.as_ref()),
-            unchanged(e.changed)
-        ),
+        Some(W::Started(e)) => {
+            format!("started in {} (version {}, run {})", e.stage, e.version, e.run)
+        }
+        Some(W::Fact(e)) => {
+            format!("fact {} = {}{}", e.path, value(e.value.as_ref()), unchanged(e.changed))
+        }
+        Some(W::Variable(e)) => {
+            format!("variable {} = {}{}", e.name, value(e.value.as_ref()), unchanged(e.changed))
+        }
         Some(W::Kept(e)) => format!("kept {} = {}", e.name, value(e.value.as_ref())),
         Some(W::Seen(e)) => format!("seen step {} of {}", e.step, e.place),
         Some(W::Forgotten(e)) => format!("forgotten progress of {}", e.place),
@@ -243,31 +232,19 @@ pub(super) fn event(event: &v1::Event) -> String {
         Some(W::TimerCancelled(e)) => format!("timer cancelled: {} (round {})", e.place, e.round),
         Some(W::TimerFired(e)) => format!("timer fired: {} (round {})", e.place, e.round),
         Some(W::Action(e)) => {
-            let to = if e.to.is_empty() {
-                String::new()
-            } else {
-                format!(" to {}", e.to)
-            };
+            let to = if e.to.is_empty() { String::new() } else { format!(" to {}", e.to) };
             format!("action {} owed: {}{to}, {}", event.number, e.kind, e.place)
         }
-        Some(W::Attempted(e)) if e.postponed => format!(
-            "action {} postponed: {}; next {}",
-            e.action,
-            e.error,
-            time(Some(e.next))
-        ),
+        Some(W::Attempted(e)) if e.postponed => {
+            format!("action {} postponed: {}; next {}", e.action, e.error, time(Some(e.next)))
+        }
         Some(W::Attempted(e)) => {
             // 0 means that no attempt has been counted yet.
             let which = match e.attempt {
                 0 => "an attempt".to_owned(),
                 n => format!("attempt {n}"),
             };
-            format!(
-                "action {}: {which} failed: {}; next {}",
-                e.action,
-                e.error,
-                time(Some(e.next))
-            )
+            format!("action {}: {which} failed: {}; next {}", e.action, e.error, time(Some(e.next)))
         }
         Some(W::Settled(e)) => {
             use v1::event::action_outcome::Outcome as O;
@@ -293,10 +270,7 @@ pub(super) fn event(event: &v1::Event) -> String {
         }
         Some(W::Unrendered(e)) => {
             let place = e.action.as_ref().map_or("", |action| action.place.as_str());
-            format!(
-                "action {} at {place} could not be rendered: {}",
-                event.number, e.error
-            )
+            format!("action {} at {place} could not be rendered: {}", event.number, e.error)
         }
         Some(W::Overdue(e)) => format!("overdue: {}", e.place),
         Some(W::Stalled(_)) => "stalled".to_owned(),
@@ -308,12 +282,7 @@ pub(super) fn event(event: &v1::Event) -> String {
             format!("task {} released{}", e.action, by(e.by.as_ref()))
         }
         Some(W::Claimed(e)) => {
-            format!(
-                "task {} assigned to {}{}",
-                e.action,
-                e.to,
-                by(e.by.as_ref())
-            )
+            format!("task {} assigned to {}{}", e.action, e.to, by(e.by.as_ref()))
         }
         Some(W::Skipped(e)) => format!("action {} skipped{}", e.action, by(e.by.as_ref())),
         Some(W::Incident(e)) => format!("incident at {}: {}", e.place, e.message),
@@ -327,11 +296,7 @@ pub(super) fn event(event: &v1::Event) -> String {
         Some(W::SignalTaken(_)) => "a waiting signal was processed".to_owned(),
         Some(W::TimerWaits(e)) => format!("timer waits: {}", e.place),
         Some(W::Ended(e)) => {
-            let outcome = e
-                .outcome
-                .as_ref()
-                .map(|o| format!(" as {o}"))
-                .unwrap_or_default();
+            let outcome = e.outcome.as_ref().map(|o| format!(" as {o}")).unwrap_or_default();
             format!("ended {}{outcome}{}", status(e.status), by(e.by.as_ref()))
         }
         Some(W::Refused(e)) => format!("refused: {}", e.reason),
@@ -380,10 +345,7 @@ mod tests {
 
     #[test]
     fn times_are_utc_to_the_millisecond() {
-        assert_eq!(
-            time(Some(1_317_422_324_546_000)),
-            "2011-09-30T22:38:44.546Z"
-        );
+        assert_eq!(time(Some(1_317_422_324_546_000)), "2011-09-30T22:38:44.546Z");
         assert_eq!(time(None), "-");
     }
 }

@@ -99,9 +99,9 @@ async fn send(args: SendArgs, global: &GlobalOpts, output: &mut Output) -> Resul
             }
             Ok(Exit::Done)
         }
-        Outcome::Refused(error) => Err(CliError::no(format!(
-            "the signal was not accepted: {error}"
-        ))),
+        Outcome::Refused(error) => {
+            Err(CliError::no(format!("the signal was not accepted: {error}")))
+        }
         Outcome::Unknown(error) => Err(CliError::new(
             Exit::Unknown,
             format!("outcome unknown: {error}; it is safe to send it again with --id {id}"),
@@ -116,9 +116,9 @@ fn object(flag: &str, text: &str) -> Result<serde_json::Value, CliError> {
 fn not_sent(id: &str, error: Error) -> CliError {
     let mut trouble = CliError::from(error);
     if trouble.exit == Exit::Unreachable {
-        trouble.text.push_str(&format!(
-            "; the signal was not accepted, so send it again with --id {id}"
-        ));
+        trouble
+            .text
+            .push_str(&format!("; the signal was not accepted, so send it again with --id {id}"));
     }
     trouble
 }
@@ -126,26 +126,15 @@ fn not_sent(id: &str, error: Error) -> CliError {
 /// A receipt as text: a line per execution that it concerned.
 fn lines(receipt: &Receipt) -> String {
     let mut lines = Vec::new();
-    let again = if receipt.duplicate {
-        "duplicate; original result: "
-    } else {
-        ""
-    };
+    let again = if receipt.duplicate { "duplicate; original result: " } else { "" };
     if receipt.no_match {
         lines.push(format!(
             "{again}no_match: the customer has no execution, and no entry rule matched the signal"
         ));
     }
     for part in &receipt.parts {
-        let fate = part
-            .fate
-            .as_ref()
-            .map_or_else(|| "other".to_owned(), ToString::to_string);
-        let execution = if part.execution.is_empty() {
-            "-"
-        } else {
-            &part.execution
-        };
+        let fate = part.fate.as_ref().map_or_else(|| "other".to_owned(), ToString::to_string);
+        let execution = if part.execution.is_empty() { "-" } else { &part.execution };
         lines.push(format!("{again}{} {fate} ({execution})", part.journey));
     }
     // Servers up to 0.3.0 do not add this note themselves.

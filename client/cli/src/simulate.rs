@@ -96,19 +96,12 @@ pub(super) fn run(
     let mut rules = compiled.iter().flat_map(|journey| &journey.entry);
     let together = rules.any(|rule| rule.is_capped());
     let identity = identity(args).map_err(|why| CliError::usage(format!("--identity: {why}")))?;
-    let (mut rows, latest) = read(
-        args,
-        &mapping,
-        together,
-        identity.clone().map(People::new),
-        output,
-    )?;
+    let (mut rows, latest) =
+        read(args, &mapping, together, identity.clone().map(People::new), output)?;
     let zone = mapping.mapping.zone.clone().unwrap_or(TimeZone::UTC);
     let until = args.until.map(|until| until.micros(&zone));
     if until.is_some() && until < latest {
-        return Err(CliError::usage(
-            "--until is before the time of the last signal",
-        ));
+        return Err(CliError::usage("--until is before the time of the last signal"));
     }
     let end = until.or(latest).map(Time);
     if let Some(settings) = identity {
@@ -126,21 +119,13 @@ pub(super) fn run(
         .iter()
         .flat_map(|journey| journey.listens.union(&journey.happened).cloned())
         .filter(|kind| !sojourn_journey::notice::is_internal(kind));
-    let indexed = audiences
-        .iter()
-        .flat_map(|audience| audience.signal_types());
+    let indexed = audiences.iter().flat_map(|audience| audience.signal_types());
     let named = named.chain(indexed.map(str::to_owned));
     let mut customers = Customers::new(simulation, Types::new(named.collect()), end);
     while let Some(next) = rows.next_row().map_err(|e| CliError::no(e.to_string()))? {
         customers.take(next);
     }
-    let Counted {
-        types,
-        summary,
-        actions,
-        troubles,
-        members,
-    } = customers.end();
+    let Counted { types, summary, actions, troubles, members } = customers.end();
     let members_of = |name: &String| members.get(name).copied().unwrap_or(0);
     for trouble in &troubles {
         output.talk(format_args!("warning: {trouble}"));
@@ -184,11 +169,7 @@ pub(super) fn run(
     }
     types.tell(output);
     incidents.tell(output);
-    Ok(if summary.failures() > 0 || !troubles.is_empty() {
-        Exit::No
-    } else {
-        Exit::Done
-    })
+    Ok(if summary.failures() > 0 || !troubles.is_empty() { Exit::No } else { Exit::Done })
 }
 
 fn identity(args: &SimulateArgs) -> Result<Option<Settings>, String> {
@@ -198,12 +179,7 @@ fn identity(args: &SimulateArgs) -> Result<Option<Settings>, String> {
     }
     let ignored = given.ignored.iter();
     let ignored = ignored.map(|i| theirs::Identifier::new(&i.name, &i.value));
-    Settings::new(
-        given.names,
-        given.shared,
-        ignored.collect::<Result<_, _>>()?,
-    )
-    .map(Some)
+    Settings::new(given.names, given.shared, ignored.collect::<Result<_, _>>()?).map(Some)
 }
 
 /// Reads all rows, grouped by customer unless customers are simulated `together`. Also returns the latest time.
@@ -219,11 +195,7 @@ fn read(
         if together { spool } else { spool.by_customer() }
     };
     // Linked rows can be grouped only after all of them have been read.
-    let mut spool = if people.is_some() {
-        Spool::new(false)
-    } else {
-        sorted()
-    };
+    let mut spool = if people.is_some() { Spool::new(false) } else { sorted() };
     let (mut all, mut without) = (0, 0);
     let mut mapping = mapping.clone();
     let consent = args.consent.read(&mut mapping, &args.input)?;
@@ -294,10 +266,7 @@ fn timeless(all: u64, without: u64) -> Option<String> {
 /// Converts a signal for the journey rules, without validating it.
 pub(super) fn unchecked(signal: &Signal) -> Result<theirs::Signal, RowError> {
     let wire = &signal.wire;
-    let wrong = |column: &str, message: String| RowError {
-        column: column.to_owned(),
-        message,
-    };
+    let wrong = |column: &str, message: String| RowError { column: column.to_owned(), message };
     let object = |column: &str, json: &[u8]| -> Result<BTreeMap<String, Value>, RowError> {
         if json.is_empty() {
             return Ok(BTreeMap::new());
@@ -332,10 +301,7 @@ fn converted(signal: &Signal) -> Result<theirs::Signal, RowError> {
     signal.check().map_err(|problems| {
         let first = problems.into_iter().next();
         let (column, message) = first.unwrap_or(("", "it is not valid".to_owned()));
-        RowError {
-            column: column.to_owned(),
-            message,
-        }
+        RowError { column: column.to_owned(), message }
     })?;
     Ok(signal)
 }

@@ -139,9 +139,7 @@ pub(super) async fn run(
 }
 
 fn missing(name: &str) -> CliError {
-    CliError::no(format!(
-        "there is no event stream {name:?}; see `sojourn stream list`"
-    ))
+    CliError::no(format!("there is no event stream {name:?}; see `sojourn stream list`"))
 }
 
 fn settings(info: &EventStreamInfo) -> EventStream {
@@ -242,10 +240,7 @@ fn describe(info: &EventStreamInfo, output: &mut Output) {
         ("created", Some(show::time(Some(info.created_at)))),
         ("lag", Some(lag(info))),
         ("delivered", Some(show::count(info.delivered))),
-        (
-            "last sent",
-            info.delivered_at.map(|at| show::time(Some(at))),
-        ),
+        ("last sent", info.delivered_at.map(|at| show::time(Some(at)))),
         ("changes", erased),
         ("last error", error),
         ("last gap", gap),

@@ -155,24 +155,16 @@ pub(super) async fn run(
             let rows: Vec<_> = (1..).zip(entries).collect();
             let mut totals = Totals::new(output);
             for batch in rows.chunks(BATCH) {
-                totals
-                    .add(&client, batch.to_vec(), Vec::new(), args.actor.name())
-                    .await?;
+                totals.add(&client, batch.to_vec(), Vec::new(), args.actor.name()).await?;
             }
             Ok(totals.report("argument", output))
         }
         SuppressionCommand::Remove(args) => {
             let (address, actor) = (&args.address, args.actor.name());
             let removed = match &args.topic {
-                Some(topic) => {
-                    client
-                        .remove_topic_suppression(address, topic, actor)
-                        .await?
-                }
+                Some(topic) => client.remove_topic_suppression(address, topic, actor).await?,
                 None => {
-                    client
-                        .remove_suppression(address, args.reason.map(Into::into), actor)
-                        .await?
+                    client.remove_suppression(address, args.reason.map(Into::into), actor).await?
                 }
             };
             if removed == 0 {
@@ -212,9 +204,7 @@ async fn import(client: &Client, args: ImportArgs, output: &mut Output) -> Resul
     }
     let mut totals = Totals::new(output);
     while let Some(batch) = file.next_batch(BATCH).map_err(unreadable)? {
-        let added = totals
-            .add(client, batch.entries, batch.rejected, args.actor.name())
-            .await;
+        let added = totals.add(client, batch.entries, batch.rejected, args.actor.name()).await;
         added.map_err(|mut error| {
             if totals.added > 0 {
                 error.text += &format!(
@@ -242,18 +232,8 @@ struct Totals {
 
 impl Totals {
     fn new(output: &Output) -> Totals {
-        let most_kept = if output.json() {
-            REJECTED_IN_JSON
-        } else {
-            REJECTED_SHOWN
-        };
-        Totals {
-            added: 0,
-            existing: 0,
-            rejected_count: 0,
-            rejected: Vec::new(),
-            most_kept,
-        }
+        let most_kept = if output.json() { REJECTED_IN_JSON } else { REJECTED_SHOWN };
+        Totals { added: 0, existing: 0, rejected_count: 0, rejected: Vec::new(), most_kept }
     }
 
     async fn add(
@@ -268,12 +248,7 @@ impl Totals {
         self.added += u64::from(response.added);
         self.existing += u64::from(response.existing);
         let number = |position: u64| numbers.get(position as usize).copied().unwrap_or(0);
-        rejected.extend(
-            response
-                .rejected
-                .into_iter()
-                .map(|r| (number(r.position), r.error)),
-        );
+        rejected.extend(response.rejected.into_iter().map(|r| (number(r.position), r.error)));
         rejected.sort();
         self.rejected_count += rejected.len();
         rejected.truncate(self.most_kept - self.rejected.len());
@@ -283,13 +258,7 @@ impl Totals {
 
     /// Prints the results. The exit code is 1 if any entry was rejected.
     fn report(self, unit: &str, output: &mut Output) -> Exit {
-        let Totals {
-            added,
-            existing,
-            rejected_count,
-            rejected,
-            ..
-        } = self;
+        let Totals { added, existing, rejected_count, rejected, .. } = self;
         if output.json() {
             if rejected_count > rejected.len() {
                 output.talk(format_args!(
@@ -297,9 +266,8 @@ impl Totals {
                     rejected.len()
                 ));
             }
-            let rejected = rejected
-                .into_iter()
-                .map(|(number, error)| json!({ unit: number, "error": error }));
+            let rejected =
+                rejected.into_iter().map(|(number, error)| json!({ unit: number, "error": error }));
             output.value(&json!({ "added": added, "existing": existing, "rejected": Vec::from_iter(rejected) }));
         } else {
             for (number, error) in rejected {
@@ -309,28 +277,19 @@ impl Totals {
                 "{added} added, {existing} already listed, {rejected_count} rejected"
             ));
         }
-        if rejected_count == 0 {
-            Exit::Done
-        } else {
-            Exit::No
-        }
+        if rejected_count == 0 { Exit::Done } else { Exit::No }
     }
 }
 
 async fn list(client: &Client, args: ListArgs, output: &mut Output) -> Result<Exit, CliError> {
     let request = ListSuppressionsRequest {
         search: args.search,
-        reason: args
-            .reason
-            .map_or(0, |reason| SuppressionReason::from(reason).into()),
+        reason: args.reason.map_or(0, |reason| SuppressionReason::from(reason).into()),
         page_size: args.limit,
         topic: args.topic,
         ..Default::default()
     };
-    let page = client
-        .suppressions(request)
-        .await
-        .map_err(CliError::reading)?;
+    let page = client.suppressions(request).await.map_err(CliError::reading)?;
     if output.json() {
         for entry in &page.suppressions {
             output.line(&json::suppression(entry));

@@ -36,9 +36,7 @@ impl Table {
     pub fn row<C: Into<String>>(&mut self, cells: impl IntoIterator<Item = C>) {
         // Replace control characters, so that a cell cannot move the terminal's cursor.
         let clean = |cell: String| {
-            cell.chars()
-                .map(|c| if c.is_control() { '\u{fffd}' } else { c })
-                .collect::<String>()
+            cell.chars().map(|c| if c.is_control() { '\u{fffd}' } else { c }).collect::<String>()
         };
         let mut row: Vec<String> = cells.into_iter().map(|c| clean(c.into())).collect();
         row.resize(self.aligns.len(), String::new());
@@ -86,19 +84,13 @@ mod tests {
         let mut table = Table::new(&[("name", Align::Left), ("n", Align::Right)]);
         table.row(["山田太郎", "1"]);
         table.row(["Zoe\u{308}", "22"]);
-        assert_eq!(
-            table.to_string(),
-            "name       n\n山田太郎   1\nZoe\u{308}       22"
-        );
+        assert_eq!(table.to_string(), "name       n\n山田太郎   1\nZoe\u{308}       22");
     }
 
     #[test]
     fn columns_are_aligned_and_control_characters_are_taken_out() {
-        let mut table = Table::new(&[
-            ("stage", Align::Left),
-            ("here", Align::Right),
-            ("note", Align::Left),
-        ]);
+        let mut table =
+            Table::new(&[("stage", Align::Left), ("here", Align::Right), ("note", Align::Left)]);
         table.row(["angefragt", "7", ""]);
         table.row(["überprüft", "1,234", "a\u{1b}[31mb"]);
         assert_eq!(

@@ -24,20 +24,10 @@ pub enum TaskCommand {
 #[derive(Debug, clap::Args)]
 pub struct ListArgs {
     /// Only tasks in this queue (the action's `to`)
-    #[arg(
-        long,
-        default_value = "",
-        hide_default_value = true,
-        value_name = "NAME"
-    )]
+    #[arg(long, default_value = "", hide_default_value = true, value_name = "NAME")]
     queue: String,
     /// Only tasks assigned to this person
-    #[arg(
-        long,
-        default_value = "",
-        hide_default_value = true,
-        value_name = "WHO"
-    )]
+    #[arg(long, default_value = "", hide_default_value = true, value_name = "WHO")]
     of: String,
     /// Maximum number of tasks to list
     #[arg(long, default_value_t = 100, value_name = "COUNT")]
@@ -51,12 +41,7 @@ pub struct TaskArgs {
     #[arg(value_name = "ID")]
     id: String,
     /// Reason to record in the timeline
-    #[arg(
-        long,
-        default_value = "",
-        hide_default_value = true,
-        value_name = "TEXT"
-    )]
+    #[arg(long, default_value = "", hide_default_value = true, value_name = "TEXT")]
     reason: String,
     #[command(flatten)]
     by: ActorArgs,
@@ -135,9 +120,7 @@ pub(super) async fn run(
             let command = args.task.command();
             let to = match args.to {
                 Some(to) => to,
-                None => logged_in_as(&client)
-                    .await?
-                    .unwrap_or_else(|| command.actor.clone()),
+                None => logged_in_as(&client).await?.unwrap_or_else(|| command.actor.clone()),
             };
             client.claim_task(&args.task.id, &to, &command).await?;
             format!("the task is assigned to {to}")

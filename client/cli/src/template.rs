@@ -158,11 +158,7 @@ pub(super) async fn run(
             if output.json() {
                 output.value(&to_json(&template));
             } else {
-                let kind = if template.is_layout {
-                    "layout"
-                } else {
-                    "template"
-                };
+                let kind = if template.is_layout { "layout" } else { "template" };
                 output.talk(format_args!("{kind} {} is saved", template.name));
             }
             email::warn(&saved.warnings, output);
@@ -191,11 +187,7 @@ pub(super) async fn run(
                         template.name,
                         show::time(Some(template.saved_at)),
                         template.actor,
-                        if template.is_layout {
-                            "(layout)".to_owned()
-                        } else {
-                            template.subject
-                        },
+                        if template.is_layout { "(layout)".to_owned() } else { template.subject },
                         used_by,
                     ]);
                 }
@@ -204,10 +196,7 @@ pub(super) async fn run(
         }
         TemplateCommand::Show(args) => {
             let client = global.client().await?;
-            let found = client
-                .template(&args.name)
-                .await
-                .map_err(CliError::reading)?;
+            let found = client.template(&args.name).await.map_err(CliError::reading)?;
             let found = found.ok_or_else(|| missing(&args.name))?;
             if output.json() {
                 let mut value = to_json(&found);

@@ -29,11 +29,7 @@ pub(super) async fn run(
     output: &mut Output,
 ) -> Result<Exit, CliError> {
     let client = global.client().await?;
-    let limit = if args.limit == 0 {
-        usize::MAX
-    } else {
-        args.limit
-    };
+    let limit = if args.limit == 0 { usize::MAX } else { args.limit };
     // With a filter on journey, stage or type, show everything that matches.
     let narrowed = args.journey.is_some() || args.stage.is_some() || args.kind.is_some();
     let filter = UnmatchedFilter {
@@ -97,9 +93,7 @@ pub(super) async fn run(
         output.data(table);
     }
     if more {
-        output.talk(format!(
-            "there may be more than {limit}; --limit 0 shows all"
-        ));
+        output.talk(format!("there may be more than {limit}; --limit 0 shows all"));
     }
     if !no_match.is_empty() && !output.json() {
         output.talk(format!(

@@ -109,19 +109,12 @@ pub struct GrantArgs {
 
 impl GrantArgs {
     fn workspace<'a>(&self, global: &'a GlobalOpts) -> &'a str {
-        if self.profile == "super_admin" {
-            "*"
-        } else {
-            self.place.name(global)
-        }
+        if self.profile == "super_admin" { "*" } else { self.place.name(global) }
     }
 }
 
 pub(super) async fn patient_client(global: &GlobalOpts) -> Result<Client, CliError> {
-    Ok(global
-        .client()
-        .await?
-        .with_deadline(global.deadline.max(SLOW_DEADLINE)))
+    Ok(global.client().await?.with_deadline(global.deadline.max(SLOW_DEADLINE)))
 }
 
 pub(super) async fn run(
@@ -137,12 +130,7 @@ pub(super) async fn run(
         UserCommand::ForgotPassword { email } => {
             login::forgot_password(&email, global, output).await?
         }
-        UserCommand::Invite {
-            email,
-            grant,
-            name,
-            link,
-        } => {
+        UserCommand::Invite { email, grant, name, link } => {
             let request = InviteRequest {
                 workspace: grant.workspace(global).to_owned(),
                 email,
@@ -155,19 +143,13 @@ pub(super) async fn run(
         }
         UserCommand::Grant { person, grant } => {
             let client = patient_client(global).await?;
-            let response = client
-                .grant_person(grant.workspace(global), &person, &grant.profile)
-                .await?;
+            let response =
+                client.grant_person(grant.workspace(global), &person, &grant.profile).await?;
             return report_link(response, output);
         }
-        UserCommand::ResetPassword {
-            person: PersonArgs { person, place },
-            link,
-        } => {
+        UserCommand::ResetPassword { person: PersonArgs { person, place }, link } => {
             let client = patient_client(global).await?;
-            let response = client
-                .reset_password(place.name(global), &person, link)
-                .await?;
+            let response = client.reset_password(place.name(global), &person, link).await?;
             return report_link(response, output);
         }
         UserCommand::List(place) => {
@@ -175,11 +157,7 @@ pub(super) async fn run(
             list(&people.map_err(CliError::reading)?, output);
         }
         UserCommand::Show(PersonArgs { person, place }) => {
-            let found = global
-                .client()
-                .await?
-                .person(place.name(global), &person)
-                .await;
+            let found = global.client().await?.person(place.name(global), &person).await;
             describe(&found.map_err(CliError::reading)?, output);
         }
     }
@@ -187,13 +165,7 @@ pub(super) async fn run(
 }
 
 fn report_link(response: InviteResponse, output: &mut Output) -> Result<Exit, CliError> {
-    let InviteResponse {
-        person,
-        link,
-        emailed,
-        email_error,
-        needs_acceptance,
-    } = response;
+    let InviteResponse { person, link, emailed, email_error, needs_acceptance } = response;
     let person = person.unwrap_or_default();
     let (email, until) = (&person.email, show::time(person.link_expires_at));
     if !email_error.is_empty() {
@@ -209,11 +181,7 @@ fn report_link(response: InviteResponse, output: &mut Output) -> Result<Exit, Cl
         let link = (!link.is_empty()).then_some(link);
         output.value(&json!({ "person": to_json(&person), "link": link, "emailed": emailed, "needs_acceptance": needs_acceptance }));
     } else if needs_acceptance {
-        let told = if emailed {
-            "they have been emailed"
-        } else {
-            "send them this link"
-        };
+        let told = if emailed { "they have been emailed" } else { "send them this link" };
         output.talk(format_args!(
             "{email} has an account, and gets the profile if they accept by {until}; {told}"
         ));
@@ -221,14 +189,10 @@ fn report_link(response: InviteResponse, output: &mut Output) -> Result<Exit, Cl
             output.data(link);
         }
     } else if emailed {
-        output.talk(format_args!(
-            "emailed a link to {email}; it works once, until {until}"
-        ));
+        output.talk(format_args!("emailed a link to {email}; it works once, until {until}"));
     } else if link.is_empty() {
-        output.talk(format_args!(
-            "{email} can use their existing account, as {}",
-            profiles(&person)
-        ));
+        output
+            .talk(format_args!("{email} can use their existing account, as {}", profiles(&person)));
     } else {
         output.talk(format_args!(
             "send this link to {email} privately; it works once, until {until}"

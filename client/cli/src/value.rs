@@ -21,11 +21,9 @@ pub(crate) fn value(value: Option<&v1::Value>) -> Value {
         Some(K::String(s)) => Value::from(s.as_str()),
         Some(K::Bytes(b)) => Value::from(hex::encode(b)),
         Some(K::List(l)) => l.values.iter().map(|v| self::value(Some(v))).collect(),
-        Some(K::Map(m)) => m
-            .fields
-            .iter()
-            .map(|(k, v)| (k.clone(), self::value(Some(v))))
-            .collect(),
+        Some(K::Map(m)) => {
+            m.fields.iter().map(|(k, v)| (k.clone(), self::value(Some(v)))).collect()
+        }
         Some(K::Timestamp(us)) => time(Some(*us)),
         Some(K::Duration(us)) => Value::from(format!("{}s", *us as f64 / 1e6)),
     }

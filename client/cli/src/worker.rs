@@ -42,9 +42,7 @@ pub(super) async fn run(
 ) -> Result<Exit, CliError> {
     let client = global.client().await?;
     let names = args.names.join(", ");
-    output.talk(format_args!(
-        "waiting for calls to {names}; press Ctrl-C to stop"
-    ));
+    output.talk(format_args!("waiting for calls to {names}; press Ctrl-C to stop"));
     let worker = client.worker(args.names).named(args.by.name());
     let program: Arc<[String]> = args.program.into();
     let worker = worker.capacity(args.capacity).lease(args.lease);
@@ -70,10 +68,7 @@ async fn one(program: Arc<[String]>, call: Call) -> Result<Value, String> {
         // Don't let the program inherit the worker's trace context and mistake it for the call's.
         .env_remove(TRACEPARENT)
         .envs((!call.traceparent.is_empty()).then_some((TRACEPARENT, &call.traceparent)))
-        .env(
-            "SOJOURN_CUSTOMER",
-            format!("{}={}", customer.name, customer.value),
-        )
+        .env("SOJOURN_CUSTOMER", format!("{}={}", customer.name, customer.value))
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())
         .stderr(Stdio::piped())

@@ -135,9 +135,8 @@ impl SettingsArgs {
                 (*field, company_changed) = (new, true);
             }
         }
-        let allowed_origins = (!self.allow_origin.is_empty()).then(|| Origins {
-            origins: [current.allowed_origins, self.allow_origin].concat(),
-        });
+        let allowed_origins = (!self.allow_origin.is_empty())
+            .then(|| Origins { origins: [current.allowed_origins, self.allow_origin].concat() });
         WorkspaceSettings {
             title: self.title,
             time_zone: self.time_zone,

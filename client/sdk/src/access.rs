@@ -70,10 +70,7 @@ impl Client {
         dry_run: bool,
         actor: &str,
     ) -> Result<v1::EnableAccessResponse, Error> {
-        let request = v1::EnableAccessRequest {
-            dry_run,
-            actor: actor.to_owned(),
-        };
+        let request = v1::EnableAccessRequest { dry_run, actor: actor.to_owned() };
         self.call_once(rpc::access::Enable, request).await
     }
 
@@ -82,9 +79,7 @@ impl Client {
     /// # Errors
     /// Fails if the request cannot be completed.
     pub async fn accounts(&self) -> Result<Vec<v1::ServiceAccount>, Error> {
-        let request = v1::ListAccountsRequest {
-            workspace: self.workspace.to_string(),
-        };
+        let request = v1::ListAccountsRequest { workspace: self.workspace.to_string() };
         let response = self.call(rpc::access::ListAccounts, request);
         Ok(response.await?.accounts)
     }
@@ -139,8 +134,7 @@ impl Client {
             name: name.to_owned(),
             actor: actor.to_owned(),
         };
-        self.call_patiently(rpc::access::DeleteAccount, request)
-            .await
+        self.call_patiently(rpc::access::DeleteAccount, request).await
     }
 
     /// Lists the tokens of one service account, or of all.
@@ -223,9 +217,7 @@ impl Client {
     /// # Errors
     /// Fails if the request cannot be completed.
     pub async fn profiles(&self) -> Result<v1::ListProfilesResponse, Error> {
-        let request = v1::ListProfilesRequest {
-            workspace: self.workspace.to_string(),
-        };
+        let request = v1::ListProfilesRequest { workspace: self.workspace.to_string() };
         self.call(rpc::access::ListProfiles, request).await
     }
 

@@ -10,10 +10,8 @@ impl Client {
     /// # Errors
     /// Fails if the request cannot be completed.
     pub async fn alerts(&self, include_resolved: bool) -> Result<Vec<v1::Alert>, Error> {
-        let request = v1::ListAlertsRequest {
-            workspace: self.workspace.to_string(),
-            include_resolved,
-        };
+        let request =
+            v1::ListAlertsRequest { workspace: self.workspace.to_string(), include_resolved };
         Ok(self.call(rpc::alerts::List, request).await?.alerts)
     }
 
@@ -22,9 +20,7 @@ impl Client {
     /// # Errors
     /// Fails if the request cannot be completed.
     pub async fn alert_settings(&self) -> Result<v1::AlertSettingsResponse, Error> {
-        let request = v1::GetAlertSettingsRequest {
-            workspace: self.workspace.to_string(),
-        };
+        let request = v1::GetAlertSettingsRequest { workspace: self.workspace.to_string() };
         self.call_patiently(rpc::alerts::GetSettings, request).await
     }
 
@@ -51,9 +47,7 @@ impl Client {
     /// # Errors
     /// [`crate::Code::Conflict`] if there are no recipients.
     pub async fn send_test_alert(&self) -> Result<Vec<v1::AlertNotification>, Error> {
-        let request = v1::SendTestAlertRequest {
-            workspace: self.workspace.to_string(),
-        };
+        let request = v1::SendTestAlertRequest { workspace: self.workspace.to_string() };
         let response = self.call_once(rpc::alerts::SendTest, request).await?;
         Ok(response.notifications)
     }

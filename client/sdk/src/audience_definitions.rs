@@ -33,10 +33,8 @@ impl Client {
     /// # Errors
     /// [`crate::Code::NotFound`] if it does not exist.
     pub async fn audience(&self, name: &str) -> Result<v1::GetAudienceResponse, Error> {
-        let request = v1::GetAudienceRequest {
-            workspace: self.workspace.to_string(),
-            name: name.to_owned(),
-        };
+        let request =
+            v1::GetAudienceRequest { workspace: self.workspace.to_string(), name: name.to_owned() };
         self.call_patiently(rpc::audiences::Get, request).await
     }
 
@@ -95,8 +93,7 @@ impl Client {
         mut request: v1::ListAudienceMembersRequest,
     ) -> Result<v1::ListAudienceMembersResponse, Error> {
         request.workspace = self.workspace.to_string();
-        self.call_patiently(rpc::audiences::ListMembers, request)
-            .await
+        self.call_patiently(rpc::audiences::ListMembers, request).await
     }
 
     /// Explains why a customer is or is not a member of an audience.

@@ -23,9 +23,7 @@ impl Client {
     /// # Errors
     /// The caller may not read executions, or the server runs an earlier release.
     pub async fn column_hints(&self) -> Result<v1::GetColumnHintsResponse, Error> {
-        let request = v1::GetColumnHintsRequest {
-            workspace: self.workspace.to_string(),
-        };
+        let request = v1::GetColumnHintsRequest { workspace: self.workspace.to_string() };
         self.call(rpc::audiences::GetColumnHints, request).await
     }
 

@@ -70,8 +70,6 @@ impl Client {
             .map_err(|_| Error::new(Code::Deadline, "the server did not respond in time"))?;
         let responses = started.map_err(|status| self.failed(node, &status))?;
         let responses = responses.into_inner();
-        Ok(responses
-            .map(|next| next.map_err(|status| Error::of_status(&status)))
-            .boxed())
+        Ok(responses.map(|next| next.map_err(|status| Error::of_status(&status))).boxed())
     }
 }

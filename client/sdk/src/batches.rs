@@ -30,12 +30,7 @@ pub struct BatchSpec {
 impl BatchSpec {
     /// A batch with the default rate.
     pub fn new(operation: Operation, filter: v1::ExecutionFilter) -> BatchSpec {
-        BatchSpec {
-            operation,
-            filter,
-            executions: Vec::new(),
-            rate: 0,
-        }
+        BatchSpec { operation, filter, executions: Vec::new(), rate: 0 }
     }
 
     /// Sets the number of executions per second.
@@ -55,14 +50,12 @@ impl Client {
     /// fields, and select too many executions.
     pub(crate) async fn require_filter(&self, filter: &v1::ExecutionFilter) -> Result<(), Error> {
         if !filter.audiences.is_empty() {
-            self.require_feature(Feature::Audiences, "filter by audience")
-                .await?;
+            self.require_feature(Feature::Audiences, "filter by audience").await?;
         }
         if filter.batches.is_empty() {
             return Ok(());
         }
-        self.require_feature(Feature::BatchSelection, "filter by batch")
-            .await
+        self.require_feature(Feature::BatchSelection, "filter by batch").await
     }
 
     /// Counts the executions that a batch would select, without starting it.

@@ -23,9 +23,7 @@ impl Client {
             Some(_) => self.clone(),
             None => self.with_deadline(DEADLINE_MAX),
         };
-        client
-            .call_patiently(rpc::audiences::EnrolAudience, request)
-            .await
+        client.call_patiently(rpc::audiences::EnrolAudience, request).await
     }
 
     /// Validates a broadcast and counts its recipients, which can take up to a minute. Nothing is stored.
@@ -43,9 +41,7 @@ impl Client {
             content: Some(content),
         };
         let client = self.with_deadline(DEADLINE_MAX);
-        client
-            .call_patiently(rpc::audiences::PreviewBroadcast, request)
-            .await
+        client.call_patiently(rpc::audiences::PreviewBroadcast, request).await
     }
 
     /// Sends or schedules one email to each member of an audience. The broadcast's name acts as an idempotency key, so
@@ -62,16 +58,14 @@ impl Client {
         if let Some(content) = &request.content {
             self.require_choices(content).await?;
         }
-        self.call_patiently(rpc::audiences::SendBroadcast, request)
-            .await
+        self.call_patiently(rpc::audiences::SendBroadcast, request).await
     }
 
     /// Fails if the broadcast uses recipient options that the cluster does not support. An older server would ignore them, and
     /// send to the whole audience.
     async fn require_choices(&self, content: &v1::BroadcastContent) -> Result<(), Error> {
         if content.everyone || !content.exclude.is_empty() || !content.resend_of.is_empty() {
-            self.require_feature(Feature::BroadcastChoices, "choose these recipients")
-                .await?;
+            self.require_feature(Feature::BroadcastChoices, "choose these recipients").await?;
         }
         Ok(())
     }
@@ -85,8 +79,7 @@ impl Client {
         mut request: v1::RescheduleBroadcastRequest,
     ) -> Result<v1::Broadcast, Error> {
         request.workspace = self.workspace.to_string();
-        self.call_patiently(rpc::audiences::RescheduleBroadcast, request)
-            .await
+        self.call_patiently(rpc::audiences::RescheduleBroadcast, request).await
     }
 
     /// Returns a broadcast and its counts.
@@ -98,8 +91,7 @@ impl Client {
             workspace: self.workspace.to_string(),
             name: name.to_owned(),
         };
-        self.call_patiently(rpc::audiences::GetBroadcast, request)
-            .await
+        self.call_patiently(rpc::audiences::GetBroadcast, request).await
     }
 
     /// Lists the workspace's broadcasts, newest first.
@@ -147,8 +139,7 @@ impl Client {
     /// [`crate::Code::Conflict`] if it has ended.
     pub async fn pause_broadcast(&self, name: &str, actor: &str) -> Result<v1::Broadcast, Error> {
         let request = self.change_broadcast(name, actor);
-        self.call_patiently(rpc::audiences::PauseBroadcast, request)
-            .await
+        self.call_patiently(rpc::audiences::PauseBroadcast, request).await
     }
 
     /// Resumes a paused broadcast. `at_most` sets a new recipient limit, if the recipients have not been selected yet.
@@ -167,8 +158,7 @@ impl Client {
             actor: actor.to_owned(),
             at_most,
         };
-        self.call_patiently(rpc::audiences::ResumeBroadcast, request)
-            .await
+        self.call_patiently(rpc::audiences::ResumeBroadcast, request).await
     }
 
     /// Stops a broadcast for good, and withdraws its waiting emails.
@@ -177,8 +167,7 @@ impl Client {
     /// [`crate::Code::Conflict`] if it has been sent or dropped.
     pub async fn cancel_broadcast(&self, name: &str, actor: &str) -> Result<v1::Broadcast, Error> {
         let request = self.change_broadcast(name, actor);
-        self.call_patiently(rpc::audiences::CancelBroadcast, request)
-            .await
+        self.call_patiently(rpc::audiences::CancelBroadcast, request).await
     }
 
     fn change_broadcast(&self, name: &str, actor: &str) -> v1::ChangeBroadcastRequest {

@@ -73,18 +73,12 @@ impl Client {
     /// Returns a client that shares this connection but uses another deadline, clamped to the allowed range.
     pub fn with_deadline(&self, deadline: Duration) -> Client {
         let deadline = deadline.clamp(Duration::from_millis(1), DEADLINE_MAX);
-        Client {
-            deadline,
-            ..self.clone()
-        }
+        Client { deadline, ..self.clone() }
     }
 
     /// Returns a client that shares this connection but uses another workspace.
     pub fn with_workspace(&self, workspace: impl Into<String>) -> Client {
-        Client {
-            workspace: workspace.into().into(),
-            ..self.clone()
-        }
+        Client { workspace: workspace.into().into(), ..self.clone() }
     }
 
     /// Returns the comma-separated addresses that the client was created with.
@@ -138,8 +132,7 @@ impl Client {
     /// # Errors
     /// [`Code::Overloaded`] if the queue stays full until the deadline.
     pub async fn enqueue(&self, signal: Signal) -> Result<Pending, Error> {
-        self.enqueue_until(signal, Instant::now() + self.deadline)
-            .await
+        self.enqueue_until(signal, Instant::now() + self.deadline).await
     }
 
     /// Like `enqueue`, but with a deadline of any length.
@@ -231,8 +224,7 @@ impl Client {
         method: R,
         request: R::Request,
     ) -> Result<R::Response, Error> {
-        self.attempts(method, None, request, RetryPolicy::Quick)
-            .await
+        self.attempts(method, None, request, RetryPolicy::Quick).await
     }
 
     /// Like `call`, for requests that may block until the deadline.
@@ -241,8 +233,7 @@ impl Client {
         method: R,
         request: R::Request,
     ) -> Result<R::Response, Error> {
-        self.attempts(method, None, request, RetryPolicy::Patient)
-            .await
+        self.attempts(method, None, request, RetryPolicy::Patient).await
     }
 
     /// Like [`Client::call`], but sent to the owner of the customer with this hash.
@@ -252,8 +243,7 @@ impl Client {
         place: Option<u64>,
         request: R::Request,
     ) -> Result<R::Response, Error> {
-        self.attempts(method, place, request, RetryPolicy::Quick)
-            .await
+        self.attempts(method, place, request, RetryPolicy::Quick).await
     }
 
     /// Calls any node with a non-idempotent request, and retries only if the response says that nothing was done.
@@ -262,16 +252,14 @@ impl Client {
         method: R,
         request: R::Request,
     ) -> Result<R::Response, Error> {
-        self.attempts(method, None, request, RetryPolicy::Once)
-            .await
+        self.attempts(method, None, request, RetryPolicy::Once).await
     }
 
     /// Like `call_once`, for a request that is already encoded. `sojourn apply` uses this to send the same bytes that it
     /// checked with [`Client::rehearse`].
     #[doc(hidden)]
     pub async fn call_encoded(&self, path: &'static str, request: Bytes) -> Result<Bytes, Error> {
-        self.boxed_attempts(path, None, request, RetryPolicy::Once)
-            .await
+        self.boxed_attempts(path, None, request, RetryPolicy::Once).await
     }
 
     async fn attempts<R: Rpc<Shape = Unary>>(
@@ -312,9 +300,7 @@ impl Client {
         // An error response is more informative than a later failure to reach another node.
         let mut answer: Option<Error> = None;
         loop {
-            let node = owner
-                .take()
-                .unwrap_or_else(|| self.nodes.pick(place, &avoid));
+            let node = owner.take().unwrap_or_else(|| self.nodes.pick(place, &avoid));
             let left = until.saturating_duration_since(Instant::now());
             // A quick call saves half of its time for another node, in case this one hangs.
             let halved =
@@ -370,9 +356,8 @@ impl Client {
             }
             // A retry with too little time left would time out, and the caller would get an unknown outcome instead of the
             // definite refusal that we already have.
-            let needed = answer
-                .as_ref()
-                .map_or(Duration::ZERO, |_| (self.deadline / 5).min(ATTEMPT_NEEDS));
+            let needed =
+                answer.as_ref().map_or(Duration::ZERO, |_| (self.deadline / 5).min(ATTEMPT_NEEDS));
             if !again || Instant::now() + pause + needed >= until {
                 return Err(self.nodes.transport().explain(final_error(error, answer)));
             }
@@ -449,9 +434,7 @@ impl Future for Pending {
     type Output = Result<Outcome, Error>;
 
     fn poll(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Self::Output> {
-        Pin::new(&mut self.0)
-            .poll(context)
-            .map(|answer| answer.unwrap_or_else(|_| Err(gone())))
+        Pin::new(&mut self.0).poll(context).map(|answer| answer.unwrap_or_else(|_| Err(gone())))
     }
 }
 

@@ -49,8 +49,7 @@ impl Client {
     /// [`Code::Conflict`] if a cluster already exists, or [`Code::Unreachable`] if a node in the join list is not
     /// running.
     pub async fn cluster_init(&self) -> Result<v1::InitResponse, Error> {
-        self.call_once(rpc::setup::Init, v1::InitRequest::default())
-            .await
+        self.call_once(rpc::setup::Init, v1::InitRequest::default()).await
     }
 
     /// Starts a cluster that was restored from a backup and is still suspended.
@@ -61,11 +60,8 @@ impl Client {
         &self,
         actor: &str,
     ) -> Result<v1::BeginRestoredResponse, Error> {
-        let request = v1::BeginRestoredRequest {
-            actor: actor.to_owned(),
-        };
-        self.call_patiently(rpc::setup::BeginRestored, request)
-            .await
+        let request = v1::BeginRestoredRequest { actor: actor.to_owned() };
+        self.call_patiently(rpc::setup::BeginRestored, request).await
     }
 
     /// Puts hooks and endpoints that wait for a decision after a restore into use, as the backup has
@@ -78,10 +74,7 @@ impl Client {
         definitions: Vec<v1::ChangedDefinition>,
         actor: &str,
     ) -> Result<Vec<v1::ChangedDefinition>, Error> {
-        let request = v1::AcceptRestoredRequest {
-            actor: actor.to_owned(),
-            definitions,
-        };
+        let request = v1::AcceptRestoredRequest { actor: actor.to_owned(), definitions };
         let response = self.call_patiently(rpc::setup::AcceptRestored, request);
         Ok(response.await?.accepted)
     }
@@ -100,9 +93,7 @@ impl Client {
     /// # Errors
     /// [`Code::NotFound`] for an unknown node, and [`Code::Conflict`] or [`Code::Invalid`] for an impossible change.
     pub async fn cluster_plan(&self, wishes: &[ClusterChange]) -> Result<v1::PlanResponse, Error> {
-        let request = v1::PlanRequest {
-            wishes: wishes.iter().map(|w| w.wire()).collect(),
-        };
+        let request = v1::PlanRequest { wishes: wishes.iter().map(|w| w.wire()).collect() };
         self.call(rpc::cluster::Plan, request).await
     }
 
@@ -171,11 +162,7 @@ impl Client {
         to: u64,
         actor: &str,
     ) -> Result<v1::TransferResponse, Error> {
-        let request = v1::TransferRequest {
-            shard,
-            to,
-            actor: actor.to_owned(),
-        };
+        let request = v1::TransferRequest { shard, to, actor: actor.to_owned() };
         self.call_patiently(rpc::cluster::Transfer, request).await
     }
 
@@ -185,8 +172,7 @@ impl Client {
     /// # Errors
     /// The cluster is below feature level 9.
     pub async fn cluster_repair_time(&self) -> Result<v1::RepairTimeResponse, Error> {
-        self.call_patiently(rpc::cluster::RepairTime, v1::RepairTimeRequest {})
-            .await
+        self.call_patiently(rpc::cluster::RepairTime, v1::RepairTimeRequest {}).await
     }
 
     /// Compares the state hashes of each shard's replicas at the same log position. An empty list verifies all shards.
@@ -194,9 +180,7 @@ impl Client {
     /// # Errors
     /// Fails only if the comparison could not be made. Differences are reported in the response.
     pub async fn cluster_verify(&self, shards: &[u32]) -> Result<v1::VerifyResponse, Error> {
-        let request = v1::VerifyRequest {
-            shards: shards.to_vec(),
-        };
+        let request = v1::VerifyRequest { shards: shards.to_vec() };
         self.call_patiently(rpc::cluster::Verify, request).await
     }
 }

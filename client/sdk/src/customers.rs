@@ -55,10 +55,7 @@ impl Client {
             customers,
             dry_run,
         };
-        Ok(self
-            .call_patiently(rpc::customers::Import, request)
-            .await?
-            .results)
+        Ok(self.call_patiently(rpc::customers::Import, request).await?.results)
     }
 
     /// Sets a customer's attributes as the console does, with a signal of type `console.attribute.edited`. The receipt's

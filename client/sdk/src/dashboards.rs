@@ -31,9 +31,7 @@ impl Client {
     /// # Errors
     /// Fails if the request cannot be completed.
     pub async fn dashboards(&self) -> Result<Vec<v1::Dashboard>, Error> {
-        let request = v1::ListDashboardsRequest {
-            workspace: self.workspace.to_string(),
-        };
+        let request = v1::ListDashboardsRequest { workspace: self.workspace.to_string() };
         Ok(self.call(rpc::dashboards::List, request).await?.dashboards)
     }
 
@@ -84,8 +82,7 @@ impl Client {
         if filters.is_empty() {
             return Ok(());
         }
-        self.require_feature(Feature::EventProperties, "filter a dashboard")
-            .await
+        self.require_feature(Feature::EventProperties, "filter a dashboard").await
     }
 
     /// Sets a dashboard's email schedule, or removes it if `schedule` is `None`.
@@ -104,7 +101,6 @@ impl Client {
             schedule,
             actor: actor.to_owned(),
         };
-        self.call_patiently(rpc::dashboards::Schedule, request)
-            .await
+        self.call_patiently(rpc::dashboards::Schedule, request).await
     }
 }

@@ -34,10 +34,7 @@ impl Client {
     pub async fn start_paths_download(&self) -> Result<(), Error> {
         let workspace = self.workspace.to_string();
         let request = v1::StartPathsDownloadRequest { workspace };
-        started(
-            self.call_patiently(rpc::downloads::StartPaths, request)
-                .await,
-        )
+        started(self.call_patiently(rpc::downloads::StartPaths, request).await)
     }
 
     /// Returns whether the workspace restricts downloads.
@@ -47,8 +44,7 @@ impl Client {
     pub async fn download_settings(&self) -> Result<v1::DownloadSettings, Error> {
         let workspace = self.workspace.to_string();
         let request = v1::GetDownloadSettingsRequest { workspace };
-        self.call_patiently(rpc::downloads::GetSettings, request)
-            .await
+        self.call_patiently(rpc::downloads::GetSettings, request).await
     }
 
     /// Restricts downloads to callers with the permission `customers.download`, or lifts that restriction.
@@ -65,7 +61,6 @@ impl Client {
             restricted,
             actor: actor.to_owned(),
         };
-        self.call_patiently(rpc::downloads::SetSettings, request)
-            .await
+        self.call_patiently(rpc::downloads::SetSettings, request).await
     }
 }

@@ -37,9 +37,7 @@ impl Client {
     /// # Errors
     /// Fails if the request cannot be completed.
     pub async fn delete_email_setup(&self, actor: &str) -> Result<v1::EmailSetupStatus, Error> {
-        let request = v1::DeleteEmailSetupRequest {
-            actor: actor.to_owned(),
-        };
+        let request = v1::DeleteEmailSetupRequest { actor: actor.to_owned() };
         self.call_patiently(rpc::emailsetup::Delete, request).await
     }
 
@@ -48,13 +46,7 @@ impl Client {
     /// # Errors
     /// There is no relay, or it did not accept the email.
     pub async fn test_email_setup(&self, to: &str) -> Result<String, Error> {
-        let request = v1::TestEmailSetupRequest {
-            to: to.to_owned(),
-            ..Default::default()
-        };
-        Ok(self
-            .call_once(rpc::emailsetup::SendTest, request)
-            .await?
-            .reply)
+        let request = v1::TestEmailSetupRequest { to: to.to_owned(), ..Default::default() };
+        Ok(self.call_once(rpc::emailsetup::SendTest, request).await?.reply)
     }
 }

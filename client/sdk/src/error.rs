@@ -156,10 +156,7 @@ impl Error {
 
     /// Returns true if the same request may succeed later.
     pub fn is_retryable(&self) -> bool {
-        matches!(
-            self.code,
-            Code::Overloaded | Code::Unreachable | Code::Deadline
-        )
+        matches!(self.code, Code::Overloaded | Code::Unreachable | Code::Deadline)
     }
 
     /// Returns true if the request was invalid. [`Error::violations`] lists the fields.
@@ -217,10 +214,7 @@ impl Error {
             violations: item
                 .violations
                 .iter()
-                .map(|v| Violation {
-                    field: v.field.clone(),
-                    description: v.description.clone(),
-                })
+                .map(|v| Violation { field: v.field.clone(), description: v.description.clone() })
                 .collect(),
             retry_after: u64::try_from(item.retry_after_ms)
                 .ok()
@@ -248,10 +242,7 @@ impl Error {
             error.violations = bad
                 .field_violations
                 .into_iter()
-                .map(|v| Violation {
-                    field: v.field,
-                    description: v.description,
-                })
+                .map(|v| Violation { field: v.field, description: v.description })
                 .collect();
         }
         if let Some(info) = status.get_details_error_info() {
@@ -265,10 +256,7 @@ impl Error {
         if error.code == Code::Unreachable && is_connect_error(status) {
             error = Error::no_answer(&root_cause(status));
         } else if std::error::Error::source(status).is_some()
-            && matches!(
-                status.code(),
-                tonic::Code::Unavailable | tonic::Code::Unknown
-            )
+            && matches!(status.code(), tonic::Code::Unavailable | tonic::Code::Unknown)
         {
             // The connection broke after the request was sent, so the outcome is unknown. tonic often reports this as an
             // `Unknown` status from the server.
@@ -313,10 +301,7 @@ fn message(status: &tonic::Status) -> String {
 /// Returns true for codes that leave the outcome unknown.
 fn leaves_unknown(code: tonic::Code) -> bool {
     use tonic::Code as C;
-    matches!(
-        code,
-        C::DeadlineExceeded | C::Cancelled | C::Unknown | C::Internal | C::DataLoss
-    )
+    matches!(code, C::DeadlineExceeded | C::Cancelled | C::Unknown | C::Internal | C::DataLoss)
 }
 
 /// Returns true if no connection was made, so that nothing was sent.
@@ -399,10 +384,7 @@ mod tests {
             (tonic::Code::InvalidArgument, false),
         ];
         for (code, unknown) in cases {
-            let item = v1::ItemError {
-                code: code as i32,
-                ..Default::default()
-            };
+            let item = v1::ItemError { code: code as i32, ..Default::default() };
             assert_eq!(Error::of_item(&item).is_unknown(), unknown, "{code:?}");
         }
     }
@@ -410,10 +392,7 @@ mod tests {
     #[test]
     fn only_a_failed_connection_gets_the_address_whatever_the_wording() {
         let error = Error::no_answer("connection refused").at_server("http://a:1");
-        assert_eq!(
-            error.message(),
-            "no server answers at http://a:1: connection refused"
-        );
+        assert_eq!(error.message(), "no server answers at http://a:1: connection refused");
         assert!(error.is_retryable() && !error.is_unknown());
         assert_eq!(error.clone().at_server("http://b:2"), error);
         let lookalike = Error::of_status(&tonic::Status::unavailable("no server answers: relay"));

@@ -66,8 +66,7 @@ impl Client {
         actor: &str,
     ) -> Result<v1::EventStreamResponse, Error> {
         let request = self.stream_request(name, actor);
-        self.call_patiently(rpc::eventstreams::Resume, request)
-            .await
+        self.call_patiently(rpc::eventstreams::Resume, request).await
     }
 
     /// Rewinds an event stream, so that it redelivers the events since `to` (microseconds since the Unix epoch). `None` rewinds

@@ -37,21 +37,15 @@ impl ExecutionRef {
     fn wire(&self, workspace: &str) -> v1::ExecutionRef {
         let workspace = workspace.to_owned();
         match self {
-            ExecutionRef::Id(id) => v1::ExecutionRef {
-                workspace,
-                id: id.clone(),
-                ..Default::default()
-            },
+            ExecutionRef::Id(id) => {
+                v1::ExecutionRef { workspace, id: id.clone(), ..Default::default() }
+            }
             ExecutionRef::Customer(customer) => v1::ExecutionRef {
                 workspace,
                 customer: Some(customer.wire()),
                 ..Default::default()
             },
-            ExecutionRef::Latest {
-                customer,
-                journey,
-                instance,
-            } => v1::ExecutionRef {
+            ExecutionRef::Latest { customer, journey, instance } => v1::ExecutionRef {
                 workspace,
                 id: String::new(),
                 customer: Some(customer.wire()),
@@ -86,10 +80,7 @@ impl Client {
 
 impl Read {
     pub(crate) fn wire(self) -> v1::ReadOptions {
-        v1::ReadOptions {
-            at_least: self.at_least.map(Position::wire),
-            stale: self.stale,
-        }
+        v1::ReadOptions { at_least: self.at_least.map(Position::wire), stale: self.stale }
     }
 }
 
@@ -141,8 +132,7 @@ impl Client {
             execution: Some(execution.wire(&self.workspace)),
             options: Some(read.wire()),
         };
-        self.call_at(rpc::executions::Get, self.place_of(execution), request)
-            .await
+        self.call_at(rpc::executions::Get, self.place_of(execution), request).await
     }
 
     /// Returns one page of executions. Pass an empty `token` for the first page.
@@ -184,11 +174,7 @@ impl Client {
         place: Option<u64>,
         request: v1::ListExecutionsRequest,
     ) -> Result<v1::ListExecutionsResponse, Error> {
-        if let Some(filter) = request
-            .filter
-            .as_ref()
-            .filter(|_| request.page_token.is_empty())
-        {
+        if let Some(filter) = request.filter.as_ref().filter(|_| request.page_token.is_empty()) {
             self.require_filter(filter).await?;
         }
         self.call_at(rpc::executions::List, place, request).await
@@ -235,13 +221,7 @@ impl Client {
         request: v1::ListExecutionsRequest,
     ) -> impl Stream<Item = Result<v1::Execution, Error>> + Send + use<> {
         let workspace = self.workspace.to_string();
-        self.pages(
-            None,
-            v1::ListExecutionsRequest {
-                workspace,
-                ..request
-            },
-        )
+        self.pages(None, v1::ListExecutionsRequest { workspace, ..request })
     }
 
     fn pages(
@@ -305,9 +285,7 @@ impl Client {
             let client = client.clone();
             async move {
                 let mut request = request?;
-                let page = client
-                    .call_at(rpc::executions::Timeline, place, request.clone())
-                    .await;
+                let page = client.call_at(rpc::executions::Timeline, place, request.clone()).await;
                 Some(match page {
                     Ok(page) => {
                         let more = !page.next_page_token.is_empty();
@@ -335,8 +313,7 @@ impl Client {
             execution: Some(execution.wire(&self.workspace)),
             options: Some(read.wire()),
         };
-        self.call_at(rpc::executions::Why, self.place_of(execution), request)
-            .await
+        self.call_at(rpc::executions::Why, self.place_of(execution), request).await
     }
 
     /// Streams new events for a journey, execution or customer. An empty or absent filter matches everything. The
@@ -374,20 +351,15 @@ impl Client {
             Ok(Ok(answers)) => answers.into_inner(),
             Ok(Err(status)) => return Err(self.failed(&node, &status)),
             Err(_) => {
-                return Err(Error::new(
-                    crate::Code::Deadline,
-                    "the watch did not start in time",
-                ));
+                return Err(Error::new(crate::Code::Deadline, "the watch did not start in time"));
             }
         };
         // Merge the server's messages with the liveness check. A `None` from either ends the stream.
         let end = || stream::once(std::future::ready(None));
         let sent = answers.map(Some).chain(end());
-        let lost = Box::pin(lost).into_stream().map(|()| {
-            Some(Err(tonic::Status::unavailable(
-                "the server has stopped responding",
-            )))
-        });
+        let lost = Box::pin(lost)
+            .into_stream()
+            .map(|()| Some(Err(tonic::Status::unavailable("the server has stopped responding"))));
         let all = stream::select(sent, lost.chain(end()));
         let all = all.take_while(|next| std::future::ready(next.is_some()));
         Ok(all.filter_map(|answer| {

@@ -56,11 +56,8 @@ impl Client {
         &self,
         request: v1::CopyJourneyRequest,
     ) -> Result<v1::CopyJourneyResponse, Error> {
-        let request = v1::CopyJourneyRequest {
-            from_workspace: self.workspace.to_string(),
-            ..request
-        };
-        self.call_patiently(rpc::journeys::CopyJourney, request)
-            .await
+        let request =
+            v1::CopyJourneyRequest { from_workspace: self.workspace.to_string(), ..request };
+        self.call_patiently(rpc::journeys::CopyJourney, request).await
     }
 }

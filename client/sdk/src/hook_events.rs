@@ -40,9 +40,7 @@ impl Client {
                 after,
                 actor: actor.to_owned(),
             };
-            let page = self
-                .call_patiently(rpc::hookevents::Replay, request)
-                .await?;
+            let page = self.call_patiently(rpc::hookevents::Replay, request).await?;
             total.delivered += page.delivered;
             total.skipped += page.skipped;
             total.failed += page.failed;

@@ -27,10 +27,8 @@ impl Client {
     /// # Errors
     /// Fails if the request cannot be completed.
     pub async fn hooks(&self) -> Result<Vec<v1::Hook>, Error> {
-        let request = v1::ListHooksRequest {
-            workspace: self.workspace.to_string(),
-            activity: false,
-        };
+        let request =
+            v1::ListHooksRequest { workspace: self.workspace.to_string(), activity: false };
         let answer = self.call(rpc::hooks::List, request);
         Ok(answer.await?.hooks)
     }
@@ -40,10 +38,8 @@ impl Client {
     /// # Errors
     /// Fails if the request cannot be completed.
     pub async fn hooks_with_activity(&self) -> Result<v1::ListHooksResponse, Error> {
-        let request = v1::ListHooksRequest {
-            workspace: self.workspace.to_string(),
-            activity: true,
-        };
+        let request =
+            v1::ListHooksRequest { workspace: self.workspace.to_string(), activity: true };
         self.call(rpc::hooks::List, request).await
     }
 
@@ -52,10 +48,8 @@ impl Client {
     /// # Errors
     /// [`crate::Code::NotFound`] if the hook does not exist.
     pub async fn hook(&self, name: &str) -> Result<v1::GetHookResponse, Error> {
-        let request = v1::GetHookRequest {
-            workspace: self.workspace.to_string(),
-            name: name.to_owned(),
-        };
+        let request =
+            v1::GetHookRequest { workspace: self.workspace.to_string(), name: name.to_owned() };
         self.call(rpc::hooks::Get, request).await
     }
 

@@ -10,13 +10,8 @@ impl Client {
     /// # Errors
     /// Fails if the request cannot be completed.
     pub async fn presets(&self) -> Result<Vec<v1::Preset>, Error> {
-        let request = v1::ListPresetsRequest {
-            workspace: self.workspace.to_string(),
-        };
-        Ok(self
-            .call(rpc::integrations::ListPresets, request)
-            .await?
-            .presets)
+        let request = v1::ListPresetsRequest { workspace: self.workspace.to_string() };
+        Ok(self.call(rpc::integrations::ListPresets, request).await?.presets)
     }
 
     /// Lists the workspace's integrations.
@@ -24,13 +19,8 @@ impl Client {
     /// # Errors
     /// Fails if the request cannot be completed.
     pub async fn integrations(&self) -> Result<Vec<v1::Integration>, Error> {
-        let request = v1::ListIntegrationsRequest {
-            workspace: self.workspace.to_string(),
-        };
-        Ok(self
-            .call(rpc::integrations::List, request)
-            .await?
-            .integrations)
+        let request = v1::ListIntegrationsRequest { workspace: self.workspace.to_string() };
+        Ok(self.call(rpc::integrations::List, request).await?.integrations)
     }
 
     /// Creates or updates an integration, with its hook and endpoint. The client sets the request's workspace.
@@ -55,9 +45,6 @@ impl Client {
             name: name.to_owned(),
             actor: actor.to_owned(),
         };
-        Ok(self
-            .call_patiently(rpc::integrations::Delete, request)
-            .await?
-            .deleted)
+        Ok(self.call_patiently(rpc::integrations::Delete, request).await?.deleted)
     }
 }

@@ -22,10 +22,8 @@ impl Client {
     /// # Errors
     /// Fails only if the check could not be run. Problems in the definition are reported in the response.
     pub async fn validate(&self, text: &str) -> Result<v1::ValidateResponse, Error> {
-        let request = v1::ValidateRequest {
-            workspace: self.workspace.to_string(),
-            text: text.to_owned(),
-        };
+        let request =
+            v1::ValidateRequest { workspace: self.workspace.to_string(), text: text.to_owned() };
         self.call(rpc::journeys::Validate, request).await
     }
 
@@ -48,9 +46,7 @@ impl Client {
     /// # Errors
     /// Fails if the request cannot be completed.
     pub async fn journeys(&self) -> Result<Vec<v1::JourneyInfo>, Error> {
-        let request = v1::ListJourneysRequest {
-            workspace: self.workspace.to_string(),
-        };
+        let request = v1::ListJourneysRequest { workspace: self.workspace.to_string() };
         let answer = self.call(rpc::journeys::List, request);
         Ok(answer.await?.journeys)
     }
@@ -233,9 +229,7 @@ impl Client {
     /// # Errors
     /// Fails if the request cannot be completed.
     pub async fn endpoint_states(&self) -> Result<v1::ListEndpointsResponse, Error> {
-        let request = v1::ListEndpointsRequest {
-            workspace: self.workspace.to_string(),
-        };
+        let request = v1::ListEndpointsRequest { workspace: self.workspace.to_string() };
         self.call(rpc::journeys::ListEndpoints, request).await
     }
 

@@ -22,9 +22,7 @@ impl Client {
             settings: Some(settings),
             actor: actor.to_owned(),
         };
-        let saved = self
-            .call_patiently(rpc::linking::PutSettings, request)
-            .await?;
+        let saved = self.call_patiently(rpc::linking::PutSettings, request).await?;
         self.ordering.learn(&self.workspace, saved.settings.clone());
         Ok(saved)
     }
@@ -92,10 +90,7 @@ impl Client {
         from: &Identifier,
         into: &Identifier,
     ) -> Result<v1::MergeResponse, Error> {
-        let request = v1::MergeRequest {
-            preview: true,
-            ..self.merge_request(from, into)
-        };
+        let request = v1::MergeRequest { preview: true, ..self.merge_request(from, into) };
         self.call_patiently(rpc::linking::Merge, request).await
     }
 
@@ -151,8 +146,7 @@ impl Client {
             workspace: self.workspace.to_string(),
             page_token: page_token.to_owned(),
         };
-        self.call_patiently(rpc::linking::ListConflicts, request)
-            .await
+        self.call_patiently(rpc::linking::ListConflicts, request).await
     }
 
     /// Scans one page of the identifiers that signals carried before linking was turned on. Links them if `apply` is true, and

@@ -14,9 +14,7 @@ impl Client {
         &self,
         provider: &str,
     ) -> Result<v1::BeginLoginTestResponse, Error> {
-        let request = v1::BeginLoginTestRequest {
-            provider: provider.to_owned(),
-        };
+        let request = v1::BeginLoginTestRequest { provider: provider.to_owned() };
         self.call(logintests::Begin, request).await
     }
 

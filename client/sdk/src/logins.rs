@@ -11,8 +11,7 @@ impl Client {
     /// # Errors
     /// The caller lacks `cluster.read`.
     pub async fn login_policy(&self) -> Result<v1::LoginPolicy, Error> {
-        self.call(logins::GetPolicy, v1::GetLoginPolicyRequest {})
-            .await
+        self.call(logins::GetPolicy, v1::GetLoginPolicyRequest {}).await
     }
 
     /// Changes the given settings of the login policy.
@@ -31,9 +30,7 @@ impl Client {
     /// # Errors
     /// The server has no email relay, or the policy does not allow it.
     pub async fn request_password_reset(&self, email: &str) -> Result<(), Error> {
-        let request = v1::RequestPasswordResetRequest {
-            email: email.to_owned(),
-        };
+        let request = v1::RequestPasswordResetRequest { email: email.to_owned() };
         self.call(logins::RequestReset, request).await.map(drop)
     }
 
@@ -46,9 +43,7 @@ impl Client {
         email: &str,
     ) -> Result<v1::AuthenticatorKey, Error> {
         self.require_private_connection()?;
-        let request = v1::GenerateAuthenticatorKeyRequest {
-            email: email.to_owned(),
-        };
+        let request = v1::GenerateAuthenticatorKeyRequest { email: email.to_owned() };
         self.call(logins::GenerateKey, request).await
     }
 
@@ -57,8 +52,7 @@ impl Client {
     /// # Errors
     /// The caller is not a person.
     pub async fn one_time_codes(&self) -> Result<v1::OneTimeCodes, Error> {
-        self.call(logins::GetCodes, v1::GetOneTimeCodesRequest {})
-            .await
+        self.call(logins::GetCodes, v1::GetOneTimeCodesRequest {}).await
     }
 
     /// Turns on the logged-in person's one-time codes, and returns their recovery codes.
@@ -79,13 +73,9 @@ impl Client {
     /// The password or code is wrong, or the policy requires codes.
     pub async fn disable_one_time_codes(&self, password: &str, code: &str) -> Result<(), Error> {
         self.require_private_connection()?;
-        let request = v1::DisableOneTimeCodesRequest {
-            password: password.to_owned(),
-            code: code.to_owned(),
-        };
-        self.call_once(logins::DisableCodes, request)
-            .await
-            .map(drop)
+        let request =
+            v1::DisableOneTimeCodesRequest { password: password.to_owned(), code: code.to_owned() };
+        self.call_once(logins::DisableCodes, request).await.map(drop)
     }
 
     /// Replaces the logged-in person's recovery codes.
@@ -98,10 +88,8 @@ impl Client {
         code: &str,
     ) -> Result<Vec<String>, Error> {
         self.require_private_connection()?;
-        let request = v1::RenewRecoveryCodesRequest {
-            password: password.to_owned(),
-            code: code.to_owned(),
-        };
+        let request =
+            v1::RenewRecoveryCodesRequest { password: password.to_owned(), code: code.to_owned() };
         let response = self.call_once(logins::RenewRecoveryCodes, request);
         Ok(response.await?.codes)
     }

@@ -6,10 +6,7 @@ use sojourn_proto::rpc::{members, people};
 use sojourn_proto::v1;
 
 fn named(workspace: &str, person: &str) -> v1::GetPersonRequest {
-    v1::GetPersonRequest {
-        workspace: workspace.to_owned(),
-        person: person.to_owned(),
-    }
+    v1::GetPersonRequest { workspace: workspace.to_owned(), person: person.to_owned() }
 }
 
 /// `workspace` is a name, or `*` for every workspace, and `person` is an email address or ID.
@@ -59,8 +56,7 @@ impl Client {
     /// # Errors
     /// The person has access that the caller does not manage.
     pub async fn enable_person(&self, workspace: &str, person: &str) -> Result<v1::Person, Error> {
-        self.call_patiently(members::Enable, named(workspace, person))
-            .await
+        self.call_patiently(members::Enable, named(workspace, person)).await
     }
 
     /// Lists a person's sessions, newest first.
@@ -103,8 +99,7 @@ impl Client {
         workspace: &str,
         person: &str,
     ) -> Result<v1::Person, Error> {
-        self.call_once(members::ResetCodes, named(workspace, person))
-            .await
+        self.call_once(members::ResetCodes, named(workspace, person)).await
     }
 
     /// Lists the workspaces that the logged-in person has been invited to join.
@@ -126,10 +121,7 @@ impl Client {
         workspace: &str,
         accept: bool,
     ) -> Result<v1::Person, Error> {
-        let request = v1::AnswerWorkspaceInvitationRequest {
-            name: workspace.to_owned(),
-            accept,
-        };
+        let request = v1::AnswerWorkspaceInvitationRequest { name: workspace.to_owned(), accept };
         self.call_once(members::AnswerInvitation, request).await
     }
 }

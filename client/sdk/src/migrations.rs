@@ -31,10 +31,7 @@ impl BatchSpec {
         migration: v1::Migration,
         filter: v1::ExecutionFilter,
     ) -> BatchSpec {
-        let filter = v1::ExecutionFilter {
-            journeys: vec![journey.to_owned()],
-            ..filter
-        };
+        let filter = v1::ExecutionFilter { journeys: vec![journey.to_owned()], ..filter };
         BatchSpec::new(v1::batch_operation::Operation::Migrate(migration), filter)
     }
 }
@@ -60,7 +57,6 @@ impl Client {
             filter: Some(filter),
             text: String::new(),
         };
-        self.call_patiently(rpc::journeys::PlanMigration, request)
-            .await
+        self.call_patiently(rpc::journeys::PlanMigration, request).await
     }
 }

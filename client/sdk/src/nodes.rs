@@ -23,11 +23,7 @@ const REST_MAX: Duration = Duration::from_secs(5);
 /// Normalises an address for comparison. Nodes advertise theirs without a scheme.
 pub(crate) fn address(text: &str) -> Address {
     let text = text.trim().trim_end_matches('/');
-    if text.contains("://") {
-        text.into()
-    } else {
-        format!("http://{text}").into()
-    }
+    if text.contains("://") { text.into() } else { format!("http://{text}").into() }
 }
 
 /// The known nodes and their connections.
@@ -59,10 +55,7 @@ impl Nodes {
         view: watch::Receiver<Arc<View>>,
     ) -> Result<Nodes, Error> {
         let connect_within = deadline.min(CONNECT_MAX);
-        let seeds: Vec<Address> = seeds
-            .iter()
-            .map(|s| s.trim_end_matches('/').into())
-            .collect();
+        let seeds: Vec<Address> = seeds.iter().map(|s| s.trim_end_matches('/').into()).collect();
         let Some(home) = seeds.first().cloned() else {
             return Err(Error::new(
                 Code::Invalid,
@@ -74,11 +67,7 @@ impl Nodes {
             transport,
             connect_within,
             view,
-            inner: Mutex::new(Inner {
-                channels: HashMap::new(),
-                home,
-                resting: HashMap::new(),
-            }),
+            inner: Mutex::new(Inner { channels: HashMap::new(), home, resting: HashMap::new() }),
         })
     }
 
@@ -104,10 +93,9 @@ impl Nodes {
                 match tokio::time::timeout(within, connecting).await {
                     Ok(Ok(channel)) => Ok((seed, channel)),
                     Ok(Err(why)) => Err((seed, why)),
-                    Err(_) => Err((
-                        seed,
-                        format!("no connection within {} s", within.as_secs_f64()),
-                    )),
+                    Err(_) => {
+                        Err((seed, format!("no connection within {} s", within.as_secs_f64())))
+                    }
                 }
             })
             .collect();
@@ -184,10 +172,7 @@ impl Nodes {
         let now = Instant::now();
         let mut inner = self.inner();
         let rests = |inner: &Inner, address: &Address| {
-            inner
-                .resting
-                .get(address)
-                .is_some_and(|(until, _)| *until > now)
+            inner.resting.get(address).is_some_and(|(until, _)| *until > now)
         };
         let usable =
             |inner: &Inner, address: &Address| !avoid.contains(address) && !rests(inner, address);
@@ -226,10 +211,7 @@ impl Nodes {
 
     /// Whether there is a known node that is not in `than`.
     pub fn has_others(&self, than: &[Address]) -> bool {
-        self.seeds
-            .iter()
-            .chain(self.view().all())
-            .any(|a| !than.contains(a))
+        self.seeds.iter().chain(self.view().all()).any(|a| !than.contains(a))
     }
 
     /// Records a failure and increases the node's backoff. Its channel is replaced, because one whose background task has ended
@@ -238,13 +220,9 @@ impl Nodes {
         let mut inner = self.inner();
         inner.channels.remove(address);
         let failures = inner.resting.get(address).map_or(0, |(_, n)| *n);
-        let rest = REST_FIRST
-            .saturating_mul(1 << failures.min(10))
-            .min(REST_MAX);
+        let rest = REST_FIRST.saturating_mul(1 << failures.min(10)).min(REST_MAX);
         let until = Instant::now() + rest;
-        inner
-            .resting
-            .insert(address.clone(), (until, failures.saturating_add(1)));
+        inner.resting.insert(address.clone(), (until, failures.saturating_add(1)));
     }
 
     /// Resets a node's backoff.
@@ -276,11 +254,7 @@ mod tests {
 
     /// Two seeds, and a topology of nodes 1 and 2 that own one half each.
     fn two() -> (Nodes, watch::Sender<Arc<View>>) {
-        let node = |id: u64| v1::NodeInfo {
-            id,
-            grpc: format!("n{id}:1"),
-            ..Default::default()
-        };
+        let node = |id: u64| v1::NodeInfo { id, grpc: format!("n{id}:1"), ..Default::default() };
         let view = View::of_wire(&v1::Topology {
             shards: 2,
             owners: vec![1, 2],
@@ -289,13 +263,8 @@ mod tests {
         });
         let (sender, receiver) = watch::channel(Arc::new(view));
         let seeds = ["http://s1:1".to_owned(), "http://s2:1/".to_owned()];
-        let nodes = Nodes::new(
-            &seeds,
-            Transport::default(),
-            Duration::from_secs(1),
-            receiver,
-        )
-        .expect("addresses");
+        let nodes = Nodes::new(&seeds, Transport::default(), Duration::from_secs(1), receiver)
+            .expect("addresses");
         (nodes, sender)
     }
 
@@ -308,27 +277,12 @@ mod tests {
             nodes.pick(hash, &avoid)
         };
         assert_eq!(pick(None, None), s1);
-        assert_eq!(
-            (pick(Some(0), None), pick(Some(u64::MAX), None)),
-            (n1.clone(), n2.clone())
-        );
-        assert_eq!(
-            pick(Some(0), Some(&n1)),
-            s1,
-            "an avoided owner is passed over"
-        );
+        assert_eq!((pick(Some(0), None), pick(Some(u64::MAX), None)), (n1.clone(), n2.clone()));
+        assert_eq!(pick(Some(0), Some(&n1)), s1, "an avoided owner is passed over");
         assert_eq!(pick(None, Some(&s1)), s2);
-        assert_eq!(
-            pick(None, None),
-            s1,
-            "home stays home when it is avoided once"
-        );
+        assert_eq!(pick(None, None), s1, "home stays home when it is avoided once");
         let asked = [s1.clone(), n1.clone(), s2.clone()];
-        assert_eq!(
-            nodes.pick(None, &asked),
-            n2,
-            "each is asked once before one is asked twice"
-        );
+        assert_eq!(nodes.pick(None, &asked), n2, "each is asked once before one is asked twice");
         assert!(
             nodes.has_others(&asked)
                 && !nodes.has_others(&[&asked[..], std::slice::from_ref(&n2)].concat())
@@ -336,10 +290,7 @@ mod tests {
         nodes.failed(&n1);
         assert_eq!(pick(Some(0), None), s1);
         nodes.failed(&s1);
-        assert_eq!(
-            (pick(Some(0), None), pick(None, None)),
-            (s2.clone(), s2.clone())
-        );
+        assert_eq!((pick(Some(0), None), pick(None, None)), (s2.clone(), s2.clone()));
         nodes.worked(&s1);
         assert_eq!(pick(None, None), s2, "the new home is kept");
         for address in [&s1, &s2, &n1, &n2] {

@@ -36,9 +36,7 @@ pub fn identity_settings(wire: v1::IdentitySettings) -> Settings {
     Settings {
         names: wire.names,
         shared: wire.shared.into_iter().collect(),
-        ignored: ignored
-            .map(|v1::Identifier { name, value }| Identifier { name, value })
-            .collect(),
+        ignored: ignored.map(|v1::Identifier { name, value }| Identifier { name, value }).collect(),
     }
 }
 
@@ -50,8 +48,7 @@ impl Ordering {
     pub(crate) fn learn(&self, workspace: &Arc<str>, settings: Option<v1::IdentitySettings>) {
         let linking = settings.map_or(Linking::Off, |s| Linking::On(identity_settings(s).into()));
         let asked = Instant::now();
-        self.lock()
-            .insert(workspace.clone(), Known { linking, asked });
+        self.lock().insert(workspace.clone(), Known { linking, asked });
     }
 
     /// Returns the cached settings, and whether the caller should refresh them. Only one caller per [`REFRESH`] period is told
@@ -62,10 +59,7 @@ impl Ordering {
         let linking = known.map_or(Linking::Unknown, |known| known.linking.clone());
         let is_stale = known.is_none_or(|known| now >= known.asked + REFRESH);
         if is_stale {
-            let known = Known {
-                linking: linking.clone(),
-                asked: now,
-            };
+            let known = Known { linking: linking.clone(), asked: now };
             all.insert(workspace.clone(), known);
         }
         (linking, is_stale)
@@ -88,8 +82,7 @@ impl Client {
         }
         let sent = || {
             let sent = signal.identifiers.iter();
-            sent.filter_map(|i| Identifier::new(&i.name, &i.value).ok())
-                .collect::<Vec<_>>()
+            sent.filter_map(|i| Identifier::new(&i.name, &i.value).ok()).collect::<Vec<_>>()
         };
         let counted = match linking {
             Linking::Off => return Vec::new(),

@@ -52,8 +52,7 @@ impl Client {
         paths: Paths<'_>,
         audience: Option<&str>,
     ) -> Result<v1::PathReportResponse, Error> {
-        self.request_path_report(report, config, paths, audience, false)
-            .await
+        self.request_path_report(report, config, paths, audience, false).await
     }
 
     /// Like [`Client::path_report_within`], but the emails that customers were sent are events too, such as `email.sent`.
@@ -67,10 +66,8 @@ impl Client {
         paths: Paths<'_>,
         audience: Option<&str>,
     ) -> Result<v1::PathReportResponse, Error> {
-        self.require_feature(Feature::EventProperties, "report on messages")
-            .await?;
-        self.request_path_report(report, config, paths, audience, true)
-            .await
+        self.require_feature(Feature::EventProperties, "report on messages").await?;
+        self.request_path_report(report, config, paths, audience, true).await
     }
 
     async fn request_path_report(
@@ -82,8 +79,7 @@ impl Client {
         messages: bool,
     ) -> Result<v1::PathReportResponse, Error> {
         if audience.is_some() {
-            self.require_feature(Feature::Audiences, "filter by audience")
-                .await?;
+            self.require_feature(Feature::Audiences, "filter by audience").await?;
         }
         let (definition, definition_text) = match paths {
             Paths::All => ("", ""),
@@ -127,8 +123,7 @@ impl Client {
         reports: Vec<v1::PathReportRequest>,
     ) -> Result<Vec<v1::PathReportResult>, Error> {
         if reports.iter().any(|report| !report.audience.is_empty()) {
-            self.require_feature(Feature::Audiences, "filter by audience")
-                .await?;
+            self.require_feature(Feature::Audiences, "filter by audience").await?;
         }
         let workspace = self.workspace.to_string();
         let request = v1::PathReportsRequest { workspace, reports };
@@ -173,8 +168,7 @@ impl Client {
             note: note.to_owned(),
             actor: actor.to_owned(),
         };
-        self.call_patiently(rpc::paths::PublishDefinition, request)
-            .await
+        self.call_patiently(rpc::paths::PublishDefinition, request).await
     }
 
     /// Lists path definitions, sorted by name, without their text.
@@ -182,9 +176,7 @@ impl Client {
     /// # Errors
     /// Fails if the request cannot be completed.
     pub async fn path_definitions(&self) -> Result<Vec<v1::PathDefinition>, Error> {
-        let request = v1::ListDefinitionsRequest {
-            workspace: self.workspace.to_string(),
-        };
+        let request = v1::ListDefinitionsRequest { workspace: self.workspace.to_string() };
         let answer = self.call(rpc::paths::ListDefinitions, request);
         Ok(answer.await?.definitions)
     }
@@ -218,8 +210,7 @@ impl Client {
             change: change.into(),
             actor: actor.to_owned(),
         };
-        self.call_patiently(rpc::paths::ChangeDefinition, request)
-            .await
+        self.call_patiently(rpc::paths::ChangeDefinition, request).await
     }
 
     /// Saves the draft of a path definition, which does not have to be valid. An empty text deletes the draft. If its
@@ -242,8 +233,7 @@ impl Client {
             expected_revision,
             actor: actor.to_owned(),
         };
-        self.call_patiently(rpc::paths::PutDefinitionDraft, request)
-            .await
+        self.call_patiently(rpc::paths::PutDefinitionDraft, request).await
     }
 
     /// Returns the draft of a path definition, if there is one.

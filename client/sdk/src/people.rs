@@ -12,8 +12,7 @@ impl Client {
     /// # Errors
     /// Fails if the request cannot be completed.
     pub async fn login_options(&self) -> Result<v1::GetLoginOptionsResponse, Error> {
-        self.call(people::GetLoginOptions, v1::GetLoginOptionsRequest {})
-            .await
+        self.call(people::GetLoginOptions, v1::GetLoginOptionsRequest {}).await
     }
 
     /// Starts a session and returns its token, for [`crate::Builder::token`].
@@ -31,9 +30,7 @@ impl Client {
     /// The code is unknown, used or expired, or the connection is not private.
     pub async fn invitation(&self, code: &str) -> Result<v1::GetInvitationResponse, Error> {
         self.require_private_connection()?;
-        let request = v1::GetInvitationRequest {
-            code: code.to_owned(),
-        };
+        let request = v1::GetInvitationRequest { code: code.to_owned() };
         self.call(people::GetInvitation, request).await
     }
 
@@ -54,9 +51,7 @@ impl Client {
     /// # Errors
     /// The client's token does not belong to a session.
     pub async fn logout(&self) -> Result<(), Error> {
-        self.call_once(people::Logout, v1::LogoutRequest {})
-            .await
-            .map(drop)
+        self.call_once(people::Logout, v1::LogoutRequest {}).await.map(drop)
     }
 
     /// Returns the logged-in person.
@@ -75,9 +70,7 @@ impl Client {
         &self,
         settings: v1::PersonalSettings,
     ) -> Result<v1::Person, Error> {
-        let request = v1::UpdateSelfRequest {
-            settings: Some(settings),
-        };
+        let request = v1::UpdateSelfRequest { settings: Some(settings) };
         self.call_patiently(people::UpdateSelf, request).await
     }
 
@@ -91,9 +84,7 @@ impl Client {
             current_password: current.to_owned(),
             new_password: new.to_owned(),
         };
-        self.call_once(people::ChangePassword, request)
-            .await
-            .map(drop)
+        self.call_once(people::ChangePassword, request).await.map(drop)
     }
 
     /// Lists the logged-in person's sessions, newest first.
@@ -111,10 +102,8 @@ impl Client {
     /// # Errors
     /// The caller is not a person.
     pub async fn end_session(&self, id: Option<&str>) -> Result<u32, Error> {
-        let request = v1::EndSessionRequest {
-            id: id.unwrap_or_default().to_owned(),
-            others: id.is_none(),
-        };
+        let request =
+            v1::EndSessionRequest { id: id.unwrap_or_default().to_owned(), others: id.is_none() };
         Ok(self.call_once(people::EndSession, request).await?.ended)
     }
 }
@@ -126,9 +115,7 @@ impl Client {
     /// # Errors
     /// The caller lacks `members.read`.
     pub async fn people(&self, workspace: &str) -> Result<Vec<v1::Person>, Error> {
-        let request = v1::ListPeopleRequest {
-            workspace: workspace.to_owned(),
-        };
+        let request = v1::ListPeopleRequest { workspace: workspace.to_owned() };
         Ok(self.call(people::List, request).await?.people)
     }
 
@@ -137,10 +124,8 @@ impl Client {
     /// # Errors
     /// [`crate::Code::NotFound`] if they have no access to the workspace.
     pub async fn person(&self, workspace: &str, person: &str) -> Result<v1::Person, Error> {
-        let request = v1::GetPersonRequest {
-            workspace: workspace.to_owned(),
-            person: person.to_owned(),
-        };
+        let request =
+            v1::GetPersonRequest { workspace: workspace.to_owned(), person: person.to_owned() };
         self.call(people::Get, request).await
     }
 
@@ -215,9 +200,7 @@ impl Client {
         &self,
         provider: v1::LoginProvider,
     ) -> Result<v1::LoginProvider, Error> {
-        let request = v1::PutProviderRequest {
-            provider: Some(provider),
-        };
+        let request = v1::PutProviderRequest { provider: Some(provider) };
         self.call_patiently(people::PutProvider, request).await
     }
 
@@ -235,12 +218,7 @@ impl Client {
     /// # Errors
     /// The caller lacks `cluster.access`, or no super administrator could log in afterwards.
     pub async fn delete_login_provider(&self, name: &str) -> Result<bool, Error> {
-        let request = v1::DeleteProviderRequest {
-            name: name.to_owned(),
-        };
-        Ok(self
-            .call_once(people::DeleteProvider, request)
-            .await?
-            .deleted)
+        let request = v1::DeleteProviderRequest { name: name.to_owned() };
+        Ok(self.call_once(people::DeleteProvider, request).await?.deleted)
     }
 }

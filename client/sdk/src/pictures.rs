@@ -31,9 +31,7 @@ impl Client {
     /// # Errors
     /// Fails if the request cannot be completed.
     pub async fn pictures(&self) -> Result<Vec<v1::Picture>, Error> {
-        let request = v1::ListPicturesRequest {
-            workspace: self.workspace.to_string(),
-        };
+        let request = v1::ListPicturesRequest { workspace: self.workspace.to_string() };
         Ok(self.call(rpc::pictures::List, request).await?.pictures)
     }
 
@@ -42,10 +40,8 @@ impl Client {
     /// # Errors
     /// The picture does not exist.
     pub async fn picture(&self, name: &str) -> Result<v1::Picture, Error> {
-        let request = v1::GetPictureRequest {
-            workspace: self.workspace.to_string(),
-            name: name.to_owned(),
-        };
+        let request =
+            v1::GetPictureRequest { workspace: self.workspace.to_string(), name: name.to_owned() };
         self.call(rpc::pictures::Get, request).await
     }
 
@@ -59,9 +55,6 @@ impl Client {
             name: name.to_owned(),
             actor: actor.to_owned(),
         };
-        Ok(self
-            .call_patiently(rpc::pictures::Delete, request)
-            .await?
-            .deleted)
+        Ok(self.call_patiently(rpc::pictures::Delete, request).await?.deleted)
     }
 }

@@ -34,16 +34,10 @@ pub(crate) async fn lost(channel: Channel, every: Duration) {
 /// # Errors
 /// Returns the reason that the node is unavailable.
 pub(crate) async fn answers(channel: Channel) -> Result<(), String> {
-    unavailable(channel)
-        .await
-        .map_or(Ok(()), |status| Err(root_cause(&status)))
+    unavailable(channel).await.map_or(Ok(()), |status| Err(root_cause(&status)))
 }
 
 async fn unavailable(channel: Channel) -> Option<tonic::Status> {
-    let answer = ClusterClient::new(channel)
-        .watch_topology(v1::WatchTopologyRequest {})
-        .await;
-    answer
-        .err()
-        .filter(|status| status.code() == tonic::Code::Unavailable)
+    let answer = ClusterClient::new(channel).watch_topology(v1::WatchTopologyRequest {}).await;
+    answer.err().filter(|status| status.code() == tonic::Code::Unavailable)
 }

@@ -29,8 +29,7 @@ impl Client {
         customer: &Identifier,
         page_token: &str,
     ) -> Result<v1::ExportCustomerResponse, Error> {
-        self.export_records(customer, v1::RecordScope::Unspecified, page_token)
-            .await
+        self.export_records(customer, v1::RecordScope::Unspecified, page_token).await
     }
 
     /// Like [`Client::export_customer`], but `scope` selects which of the records that carry the identifier are exported.
@@ -68,9 +67,7 @@ impl Client {
             page_token: String::new(),
         };
         loop {
-            let page = self
-                .call_patiently(rpc::privacy::ListRecords, request.clone())
-                .await?;
+            let page = self.call_patiently(rpc::privacy::ListRecords, request.clone()).await?;
             if page.next_page_token.is_empty() {
                 return Ok(page);
             }
@@ -150,8 +147,7 @@ impl Client {
             page_size,
             page_token: page_token.to_owned(),
         };
-        self.call_patiently(rpc::privacy::ListErasures, request)
-            .await
+        self.call_patiently(rpc::privacy::ListErasures, request).await
     }
 
     /// Records that the steps in a receipt's `todo` were done, which completes it. With `forget_locations`, later
@@ -173,7 +169,6 @@ impl Client {
             reason: reason.to_owned(),
             forget_locations,
         };
-        self.call_patiently(rpc::privacy::ConfirmErasure, request)
-            .await
+        self.call_patiently(rpc::privacy::ConfirmErasure, request).await
     }
 }

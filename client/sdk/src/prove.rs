@@ -15,10 +15,7 @@ impl Client {
         &self,
         request: v1::PublishRequest,
     ) -> Result<v1::PublishResponse, Error> {
-        let request = v1::PublishRequest {
-            workspace: self.workspace.to_string(),
-            ..request
-        };
+        let request = v1::PublishRequest { workspace: self.workspace.to_string(), ..request };
         self.call_patiently(rpc::journeys::Publish, request).await
     }
 
@@ -40,12 +37,9 @@ impl Client {
     /// # Errors
     /// Fails only if the plan could not be made. Problems in the definition are reported in the response.
     pub async fn plan_publish(&self, text: &str) -> Result<v1::PlanPublishResponse, Error> {
-        let request = v1::PlanPublishRequest {
-            workspace: self.workspace.to_string(),
-            text: text.to_owned(),
-        };
-        self.call_patiently(rpc::journeys::PlanPublish, request)
-            .await
+        let request =
+            v1::PlanPublishRequest { workspace: self.workspace.to_string(), text: text.to_owned() };
+        self.call_patiently(rpc::journeys::PlanPublish, request).await
     }
 
     /// Replays recorded signals through a journey's live version and a new definition. The client's workspace is used.
@@ -53,10 +47,7 @@ impl Client {
     /// # Errors
     /// [`Code::NotFound`](crate::Code::NotFound) if the journey does not exist.
     pub async fn replay(&self, request: v1::ReplayRequest) -> Result<v1::ReplayResponse, Error> {
-        let request = v1::ReplayRequest {
-            workspace: self.workspace.to_string(),
-            ..request
-        };
+        let request = v1::ReplayRequest { workspace: self.workspace.to_string(), ..request };
         self.call_patiently(rpc::journeys::Replay, request).await
     }
 
@@ -69,10 +60,7 @@ impl Client {
         &self,
         request: v1::PutDraftRequest,
     ) -> Result<v1::PutDraftResponse, Error> {
-        let request = v1::PutDraftRequest {
-            workspace: self.workspace.to_string(),
-            ..request
-        };
+        let request = v1::PutDraftRequest { workspace: self.workspace.to_string(), ..request };
         self.call(rpc::journeys::PutDraft, request).await
     }
 
@@ -94,9 +82,7 @@ impl Client {
     /// # Errors
     /// Fails if the request cannot be completed.
     pub async fn drafts(&self) -> Result<Vec<v1::Draft>, Error> {
-        let request = v1::ListDraftsRequest {
-            workspace: self.workspace.to_string(),
-        };
+        let request = v1::ListDraftsRequest { workspace: self.workspace.to_string() };
         let answer = self.call(rpc::journeys::ListDrafts, request);
         Ok(answer.await?.drafts)
     }

@@ -17,17 +17,11 @@ pub struct Position {
 impl Position {
     #[doc(hidden)]
     pub fn of_wire(wire: Option<v1::Position>) -> Option<Position> {
-        wire.map(|p| Position {
-            shard: p.shard,
-            index: p.index,
-        })
+        wire.map(|p| Position { shard: p.shard, index: p.index })
     }
 
     pub(crate) fn wire(self) -> v1::Position {
-        v1::Position {
-            shard: self.shard,
-            index: self.index,
-        }
+        v1::Position { shard: self.shard, index: self.index }
     }
 }
 
@@ -97,20 +91,10 @@ impl Fate {
     pub fn of_wire(wire: Option<v1::Fate>) -> Option<Fate> {
         use v1::fate::Fate as W;
         Some(match wire?.fate? {
-            W::Moved(m) => Fate::Moved {
-                from: m.from,
-                to: m.to,
-                via: m.via,
-            },
+            W::Moved(m) => Fate::Moved { from: m.from, to: m.to, via: m.via },
             W::Recorded(_) => Fate::Recorded,
-            W::Started(s) => Fate::Started {
-                stage: s.stage,
-                via: s.via,
-            },
-            W::Exited(e) => Fate::Exited {
-                stage: e.stage,
-                outcome: e.outcome,
-            },
+            W::Started(s) => Fate::Started { stage: s.stage, via: s.via },
+            W::Exited(e) => Fate::Exited { stage: e.stage, outcome: e.outcome },
             W::Unmatched(_) => Fate::Unmatched,
             W::Ended(_) => Fate::Ended,
             W::Refused(r) => Fate::Refused { reason: r.reason },
@@ -225,11 +209,7 @@ impl Receipt {
 
     /// Summarises the receipt in one word: `duplicate`, or else [`Receipt::first_word`].
     pub fn word(&self) -> &'static str {
-        if self.duplicate {
-            "duplicate"
-        } else {
-            self.first_word()
-        }
+        if self.duplicate { "duplicate" } else { self.first_word() }
     }
 
     /// Summarises what the signal did when it was first processed. The result is `no_match` or the most significant
@@ -239,26 +219,14 @@ impl Receipt {
         if self.no_match {
             return "no_match";
         }
-        strongest(
-            self.parts
-                .iter()
-                .filter_map(|p| p.fate.as_ref().map(Fate::word)),
-        )
-        .unwrap_or("other")
+        strongest(self.parts.iter().filter_map(|p| p.fate.as_ref().map(Fate::word)))
+            .unwrap_or("other")
     }
 }
 
 /// The names of the fates, from most to least significant.
-pub const FATES: [&str; 8] = [
-    "moved",
-    "started",
-    "exited",
-    "recorded",
-    "held",
-    "refused",
-    "unmatched",
-    "ended",
-];
+pub const FATES: [&str; 8] =
+    ["moved", "started", "exited", "recorded", "held", "refused", "unmatched", "ended"];
 
 /// Returns the most significant of several fates.
 #[doc(hidden)]

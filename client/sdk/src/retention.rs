@@ -67,8 +67,7 @@ impl Client {
     pub async fn history_retention(&self) -> Result<v1::RetentionPolicy, Error> {
         let workspace = self.workspace.to_string();
         let request = v1::GetRetentionRequest { workspace };
-        self.call_patiently(rpc::retention::GetHistory, request)
-            .await
+        self.call_patiently(rpc::retention::GetHistory, request).await
     }
 
     /// Counts the history that a retention period of `days` would delete now, in the whole workspace. Nothing is changed.
@@ -111,7 +110,6 @@ impl Client {
             confirmation: confirmation.to_owned(),
             actor: actor.to_owned(),
         };
-        self.call_patiently(rpc::retention::SetHistory, request)
-            .await
+        self.call_patiently(rpc::retention::SetHistory, request).await
     }
 }

@@ -20,13 +20,8 @@ impl Client {
     /// # Errors
     /// The cluster has several nodes, or the configuration names a key.
     pub async fn create_secrets_key(&self, actor: &str) -> Result<String, Error> {
-        let request = v1::CreateSecretsKeyRequest {
-            actor: actor.to_owned(),
-        };
-        Ok(self
-            .call_patiently(rpc::secrets::CreateKey, request)
-            .await?
-            .file)
+        let request = v1::CreateSecretsKeyRequest { actor: actor.to_owned() };
+        Ok(self.call_patiently(rpc::secrets::CreateKey, request).await?.file)
     }
 
     /// Lists secrets without their values, including those that are referenced but not set.
@@ -101,8 +96,7 @@ impl Client {
             }
             SecretScope::Cluster => {
                 let request = v1::RemoveClusterSecretRequest { name, force, actor };
-                self.call_patiently(rpc::secrets::RemoveCluster, request)
-                    .await
+                self.call_patiently(rpc::secrets::RemoveCluster, request).await
             }
         };
         Ok(response?.removed)

@@ -124,11 +124,7 @@ fn let_go(nodes: &Nodes, view: &View, links: &mut Links, queue: &SignalQueue) {
     let straight = links.open().values().any(|a| owning.contains(a));
     let all = nodes.all();
     links.keep(|id, address| {
-        let needed = if straight {
-            owning.contains(address)
-        } else {
-            all.contains(address)
-        };
+        let needed = if straight { owning.contains(address) } else { all.contains(address) };
         needed || !queue.is_calm(id)
     });
 }

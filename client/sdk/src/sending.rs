@@ -26,10 +26,8 @@ impl Client {
     ) -> Result<v1::SendingStatus, Error> {
         match scope {
             SendingScope::Workspace => {
-                let request = v1::GetSendingRequest {
-                    workspace: self.workspace.to_string(),
-                    count,
-                };
+                let request =
+                    v1::GetSendingRequest { workspace: self.workspace.to_string(), count };
                 self.call_patiently(rpc::sending::Get, request).await
             }
             SendingScope::Cluster => {
@@ -61,13 +59,8 @@ impl Client {
                 self.call_patiently(rpc::sending::Pause, request).await
             }
             SendingScope::Cluster => {
-                let request = v1::PauseClusterSendingRequest {
-                    actor,
-                    reason,
-                    hold: false,
-                };
-                self.call_patiently(rpc::sending::PauseCluster, request)
-                    .await
+                let request = v1::PauseClusterSendingRequest { actor, reason, hold: false };
+                self.call_patiently(rpc::sending::PauseCluster, request).await
             }
         }
     }
@@ -84,19 +77,13 @@ impl Client {
         let actor = actor.to_owned();
         match scope {
             SendingScope::Workspace => {
-                let request = v1::ResumeSendingRequest {
-                    workspace: self.workspace.to_string(),
-                    actor,
-                };
+                let request =
+                    v1::ResumeSendingRequest { workspace: self.workspace.to_string(), actor };
                 self.call_patiently(rpc::sending::Resume, request).await
             }
             SendingScope::Cluster => {
-                let request = v1::ResumeClusterSendingRequest {
-                    actor,
-                    only_hold: false,
-                };
-                self.call_patiently(rpc::sending::ResumeCluster, request)
-                    .await
+                let request = v1::ResumeClusterSendingRequest { actor, only_hold: false };
+                self.call_patiently(rpc::sending::ResumeCluster, request).await
             }
         }
     }
@@ -111,9 +98,7 @@ impl Client {
             reason: String::new(),
             hold: true,
         };
-        let status = self
-            .call_patiently(rpc::sending::PauseCluster, request)
-            .await?;
+        let status = self.call_patiently(rpc::sending::PauseCluster, request).await?;
         if status.pauses.iter().any(|pause| pause.holds_timers) {
             return Ok(());
         }
@@ -133,12 +118,9 @@ impl Client {
         let status = self.sending_status(SendingScope::Cluster, false).await?;
         let is_held = status.pauses.iter().any(|pause| pause.holds_timers);
         if is_held {
-            let request = v1::ResumeClusterSendingRequest {
-                actor: actor.to_owned(),
-                only_hold: true,
-            };
-            self.call_patiently(rpc::sending::ResumeCluster, request)
-                .await?;
+            let request =
+                v1::ResumeClusterSendingRequest { actor: actor.to_owned(), only_hold: true };
+            self.call_patiently(rpc::sending::ResumeCluster, request).await?;
         }
         Ok(is_held)
     }
@@ -157,9 +139,7 @@ impl Client {
         let (actor, revision) = (actor.to_owned(), pause.revision);
         if pause.workspace == "*" && journey.is_none() {
             let request = v1::DiscardClusterMessagesRequest { actor, revision };
-            return self
-                .call_patiently(rpc::sending::DiscardCluster, request)
-                .await;
+            return self.call_patiently(rpc::sending::DiscardCluster, request).await;
         }
         let request = v1::DiscardMessagesRequest {
             workspace: pause.workspace.clone(),

@@ -17,26 +17,17 @@ pub struct Identifier {
 impl Identifier {
     /// Creates the identifier `name=value`.
     pub fn new(name: impl Into<String>, value: impl Into<String>) -> Identifier {
-        Identifier {
-            name: name.into(),
-            value: value.into(),
-        }
+        Identifier { name: name.into(), value: value.into() }
     }
 
     #[doc(hidden)]
     pub fn of_wire(wire: v1::Identifier) -> Identifier {
-        Identifier {
-            name: wire.name,
-            value: wire.value,
-        }
+        Identifier { name: wire.name, value: wire.value }
     }
 
     #[doc(hidden)]
     pub fn wire(&self) -> v1::Identifier {
-        v1::Identifier {
-            name: self.name.clone(),
-            value: self.value.clone(),
-        }
+        v1::Identifier { name: self.name.clone(), value: self.value.clone() }
     }
 }
 
@@ -55,9 +46,7 @@ impl std::str::FromStr for Identifier {
             Some((name, value)) if !name.is_empty() && !value.is_empty() => {
                 Ok(Identifier::new(name, value))
             }
-            _ => Err(format!(
-                "{text:?} is not NAME=VALUE, for example email=ada@example.com"
-            )),
+            _ => Err(format!("{text:?} is not NAME=VALUE, for example email=ada@example.com")),
         }
     }
 }
@@ -114,10 +103,7 @@ impl Signal {
 
     /// Adds a customer identifier. The first is the customer key, and a signal can have up to 16.
     pub fn customer(mut self, name: impl Into<String>, value: impl Into<String>) -> Signal {
-        self.wire.identifiers.push(v1::Identifier {
-            name: name.into(),
-            value: value.into(),
-        });
+        self.wire.identifiers.push(v1::Identifier { name: name.into(), value: value.into() });
         self
     }
 
@@ -191,19 +177,12 @@ impl Signal {
 
     /// Returns the time of the event, if it is set.
     pub fn happened(&self) -> Option<Timestamp> {
-        self.wire
-            .time
-            .and_then(|us| Timestamp::from_microsecond(us).ok())
+        self.wire.time.and_then(|us| Timestamp::from_microsecond(us).ok())
     }
 
     /// Returns the customer's identifiers, starting with the customer key.
     pub fn identifiers(&self) -> Vec<Identifier> {
-        self.wire
-            .identifiers
-            .iter()
-            .cloned()
-            .map(Identifier::of_wire)
-            .collect()
+        self.wire.identifiers.iter().cloned().map(Identifier::of_wire).collect()
     }
 
     /// Returns the encoded size in bytes.
@@ -225,10 +204,7 @@ impl Signal {
 
 fn object(value: &impl serde::Serialize, field: &str) -> Result<Bytes, Error> {
     let json = serde_json::to_value(value).map_err(|e| {
-        Error::new(
-            Code::Invalid,
-            format!("{field} cannot be written as json: {e}"),
-        )
+        Error::new(Code::Invalid, format!("{field} cannot be written as json: {e}"))
     })?;
     if !json.is_object() {
         return Err(Error::new(
@@ -259,21 +235,13 @@ mod tests {
     #[test]
     fn fresh_ids_differ_and_data_must_be_an_object() {
         assert_ne!(Signal::new("a").signal_id(), Signal::new("a").signal_id());
-        let error = Signal::new("a")
-            .data(&[1, 2])
-            .expect_err("a list is no object");
-        assert_eq!(
-            error.to_string(),
-            "signal.data is a list, expected a json object"
-        );
+        let error = Signal::new("a").data(&[1, 2]).expect_err("a list is no object");
+        assert_eq!(error.to_string(), "signal.data is a list, expected a json object");
     }
 
     #[test]
     fn an_identifier_is_read_up_to_the_first_equals_sign() {
-        assert_eq!(
-            "token=a=b".parse::<Identifier>(),
-            Ok(Identifier::new("token", "a=b"))
-        );
+        assert_eq!("token=a=b".parse::<Identifier>(), Ok(Identifier::new("token", "a=b")));
         for bad in ["email", "=x", "email=", ""] {
             assert!(bad.parse::<Identifier>().is_err(), "{bad:?}");
         }

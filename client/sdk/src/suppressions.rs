@@ -104,10 +104,8 @@ impl Client {
     /// # Errors
     /// [`crate::Code::Unsupported`] if the server runs a release without topics.
     pub async fn workspace_topics(&self) -> Result<Vec<v1::TopicChoice>, Error> {
-        let request = v1::GetTopicsRequest {
-            workspace: self.workspace.to_string(),
-            ..Default::default()
-        };
+        let request =
+            v1::GetTopicsRequest { workspace: self.workspace.to_string(), ..Default::default() };
         let answer = self.call(rpc::suppressions::GetTopics, request);
         Ok(answer.await?.topics)
     }
@@ -122,10 +120,7 @@ impl Client {
             customer: Some(customer.wire()),
             ..Default::default()
         };
-        Ok(self
-            .call(rpc::suppressions::GetTopics, request)
-            .await?
-            .topics)
+        Ok(self.call(rpc::suppressions::GetTopics, request).await?.topics)
     }
 
     /// Subscribes a customer to topics (`true`) or unsubscribes them, and returns all of their topics.
@@ -139,9 +134,7 @@ impl Client {
         actor: &str,
     ) -> Result<Vec<v1::TopicChoice>, Error> {
         let named = |wanted: bool| -> Vec<String> {
-            let chosen = choices
-                .iter()
-                .filter(|(_, subscribed)| *subscribed == wanted);
+            let chosen = choices.iter().filter(|(_, subscribed)| *subscribed == wanted);
             chosen.map(|(topic, _)| (*topic).to_owned()).collect()
         };
         let request = v1::SetTopicsRequest {

@@ -61,9 +61,7 @@ impl Client {
         let request = v1::CompleteTaskRequest {
             workspace: self.workspace.to_string(),
             id: id.to_owned(),
-            result: result
-                .map_or_else(|_| Vec::new(), |r| r.to_string().into_bytes())
-                .into(),
+            result: result.map_or_else(|_| Vec::new(), |r| r.to_string().into_bytes()).into(),
             failed: result.err().unwrap_or_default().to_owned(),
             request_id: command.id.clone(),
             actor: command.actor.clone(),
@@ -85,9 +83,7 @@ impl Client {
         let request = v1::PreviewTaskRequest {
             workspace: self.workspace.to_string(),
             id: id.to_owned(),
-            result: result
-                .map_or_else(|_| Vec::new(), |r| r.to_string().into_bytes())
-                .into(),
+            result: result.map_or_else(|_| Vec::new(), |r| r.to_string().into_bytes()).into(),
             failed: result.err().unwrap_or_default().to_owned(),
             reason: notes.to_owned(),
         };

@@ -147,10 +147,7 @@ impl Client {
         to: &str,
     ) -> Result<v1::SendTestEmailResponse, Error> {
         preview.workspace = self.workspace.to_string();
-        let request = v1::SendTestEmailRequest {
-            preview: Some(preview),
-            to: to.to_owned(),
-        };
+        let request = v1::SendTestEmailRequest { preview: Some(preview), to: to.to_owned() };
         self.call_once(rpc::templates::SendTest, request).await
     }
 
@@ -173,10 +170,8 @@ impl Client {
     /// # Errors
     /// [`crate::Code::NotFound`] if there is no such message.
     pub async fn inbox_message(&self, id: &str) -> Result<v1::InboxMessage, Error> {
-        let request = v1::GetInboxMessageRequest {
-            workspace: self.workspace.to_string(),
-            id: id.to_owned(),
-        };
+        let request =
+            v1::GetInboxMessageRequest { workspace: self.workspace.to_string(), id: id.to_owned() };
         let answer = self.call(rpc::templates::GetInboxMessage, request);
         Ok(answer.await?.message.unwrap_or_default())
     }
@@ -209,8 +204,7 @@ impl Client {
             text: text.to_owned(),
             actor: actor.to_owned(),
         };
-        self.call_patiently(rpc::templates::PutContactPolicy, request)
-            .await
+        self.call_patiently(rpc::templates::PutContactPolicy, request).await
     }
 
     /// Returns the contact policy, if there is one.
@@ -218,9 +212,7 @@ impl Client {
     /// # Errors
     /// Fails if the request cannot be completed.
     pub async fn contact_policy(&self) -> Result<Option<v1::ContactPolicy>, Error> {
-        let request = v1::GetContactPolicyRequest {
-            workspace: self.workspace.to_string(),
-        };
+        let request = v1::GetContactPolicyRequest { workspace: self.workspace.to_string() };
         let answer = self.call(rpc::templates::GetContactPolicy, request);
         Ok(answer.await?.policy)
     }

@@ -10,9 +10,7 @@ impl Client {
     /// # Errors
     /// Fails if the request cannot be completed.
     pub async fn titles(&self) -> Result<Vec<v1::TypeTitle>, Error> {
-        let request = v1::ListTitlesRequest {
-            workspace: self.workspace.to_string(),
-        };
+        let request = v1::ListTitlesRequest { workspace: self.workspace.to_string() };
         let answer = self.call(rpc::signals::ListTitles, request);
         Ok(answer.await?.titles)
     }
@@ -31,9 +29,7 @@ impl Client {
         let titles = titles.into_iter();
         let request = v1::PutTitlesRequest {
             workspace: self.workspace.to_string(),
-            titles: titles
-                .map(|(r#type, title)| v1::TypeTitle { r#type, title })
-                .collect(),
+            titles: titles.map(|(r#type, title)| v1::TypeTitle { r#type, title }).collect(),
             only_new,
             actor: actor.to_owned(),
         };

@@ -25,11 +25,7 @@ const CHECK_AGAIN: Duration = Duration::from_secs(1);
 /// The hash that selects a customer's shard; `None` for an invalid identifier, which any node will refuse.
 #[doc(hidden)]
 pub fn place(workspace: &str, name: &str, value: &str) -> Option<u64> {
-    let workspace = if workspace.is_empty() {
-        "default"
-    } else {
-        workspace
-    };
+    let workspace = if workspace.is_empty() { "default" } else { workspace };
     let key = sojourn_journey::signal::Identifier::new(name, value).ok()?;
     Some(identifier::customer_hash(workspace, &key))
 }
@@ -63,10 +59,7 @@ impl View {
                 false => address(&node.grpc),
             };
             // A node that advertises an invalid address is reached through the others.
-            let is_valid = matches!(
-                Target::parse(&address),
-                Ok(Target::Plain(_) | Target::Tls(_))
-            );
+            let is_valid = matches!(Target::parse(&address), Ok(Target::Plain(_) | Target::Tls(_)));
             (is_valid && reach != Reach::Socket).then_some((node.id, address))
         };
         let nodes = wire.nodes.iter().filter_map(usable).collect();
@@ -135,11 +128,7 @@ pub(crate) async fn watch(nodes: Weak<Nodes>, view: watch::Sender<Arc<View>>) {
             (Ended::Denied(error), Some(nodes)) => !nodes.transport().may_recover(&error),
             (Ended::Lost, Some(_)) => false,
         };
-        let rest = if waits_long {
-            LATER
-        } else {
-            pause(failures, None)
-        };
+        let rest = if waits_long { LATER } else { pause(failures, None) };
         failures = failures.saturating_add(1);
         avoid = vec![address];
         tokio::select! {
@@ -291,8 +280,7 @@ impl Watcher {
     /// Publishes the verified part of the topology.
     fn publish(&self) {
         let mut new = self.advertised();
-        new.nodes
-            .retain(|id, address| self.trusted.contains(&(*id, address.clone())));
+        new.nodes.retain(|id, address| self.trusted.contains(&(*id, address.clone())));
         self.view.send_if_modified(|old| {
             let differs = **old != new;
             if differs {
@@ -311,11 +299,8 @@ mod tests {
     use super::*;
 
     fn topology(shards: u32, owners: &[u64]) -> v1::Topology {
-        let node = |id: u64| v1::NodeInfo {
-            id,
-            grpc: format!("10.0.0.{id}:7410"),
-            ..Default::default()
-        };
+        let node =
+            |id: u64| v1::NodeInfo { id, grpc: format!("10.0.0.{id}:7410"), ..Default::default() };
         v1::Topology {
             shards,
             nodes: vec![node(1), node(2)],
@@ -345,10 +330,7 @@ mod tests {
     #[test]
     fn a_client_that_asked_for_tls_never_uses_plain_addresses() {
         let owner = |tls, reach| {
-            let wire = v1::Topology {
-                tls,
-                ..topology(1, &[1])
-            };
+            let wire = v1::Topology { tls, ..topology(1, &[1]) };
             let view = View::with_reach(&wire, reach);
             view.owner(0).map(ToString::to_string)
         };
@@ -375,10 +357,7 @@ mod tests {
         for v in vectors["vectors"].as_array().expect("a list") {
             let word = |key: &str| v[key].as_str().expect("a text");
             let hash = place(word("workspace"), word("name"), word("given"));
-            assert_eq!(
-                hash.map(|h| format!("{h:016x}")).as_deref(),
-                v["hash"].as_str()
-            );
+            assert_eq!(hash.map(|h| format!("{h:016x}")).as_deref(), v["hash"].as_str());
             seen += 1;
         }
         assert!(seen > 0);

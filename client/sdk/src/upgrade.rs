@@ -78,9 +78,7 @@ pub fn feature_level(status: &v1::ClusterStatus) -> u32 {
 
 fn nodes_where(status: &v1::ClusterStatus, matches: impl Fn(&v1::NodeStatus) -> bool) -> Vec<u64> {
     let nodes = status.nodes.iter().filter(|node| matches(node));
-    nodes
-        .filter_map(|node| Some(node.info.as_ref()?.id))
-        .collect()
+    nodes.filter_map(|node| Some(node.info.as_ref()?.id)).collect()
 }
 
 /// `node 3` or `nodes 3, 4`; `None` for an empty list.
@@ -96,20 +94,11 @@ fn check(name: &'static str, passed: &str, failure: Option<String>) -> UpgradeCh
         None => (CheckResult::Passed, passed.to_owned()),
         Some(failure) => (CheckResult::Failed, failure),
     };
-    UpgradeCheck {
-        name,
-        result,
-        detail,
-    }
+    UpgradeCheck { name, result, detail }
 }
 
 fn check_replicas(status: &v1::ClusterStatus) -> UpgradeCheck {
-    const KINDS: [&str; 4] = [
-        "no_owner",
-        "no_catalog_owner",
-        "under_replicated",
-        "layout_differs",
-    ];
+    const KINDS: [&str; 4] = ["no_owner", "no_catalog_owner", "under_replicated", "layout_differs"];
     let mut problems = status.problems.iter();
     let problem = problems.find(|problem| KINDS.contains(&problem.kind.as_str()));
     let failure = problem.map(|problem| format!("{}; {}", problem.text, problem.advice));
@@ -142,20 +131,15 @@ fn check_equal(verified: Option<&v1::VerifyResponse>) -> UpgradeCheck {
 fn check_backup(status: &v1::ClusterStatus) -> UpgradeCheck {
     let backup = status.last_backup.as_ref();
     let (result, detail) = match backup.filter(|backup| status.at - backup.at <= RECENT_BACKUP) {
-        Some(backup) => (
-            CheckResult::Passed,
-            format!("backup {} is less than 24 hours old", backup.id),
-        ),
+        Some(backup) => {
+            (CheckResult::Passed, format!("backup {} is less than 24 hours old", backup.id))
+        }
         None => (
             CheckResult::Warning,
             "no backup in the last 24 hours; run `sojourn backup now`".to_owned(),
         ),
     };
-    UpgradeCheck {
-        name: "backup",
-        result,
-        detail,
-    }
+    UpgradeCheck { name: "backup", result, detail }
 }
 
 fn report(status: &v1::ClusterStatus, verified: Option<&v1::VerifyResponse>) -> UpgradeReport {
@@ -164,10 +148,7 @@ fn report(status: &v1::ClusterStatus, verified: Option<&v1::VerifyResponse>) -> 
     let unreachable = named(nodes_where(status, |node| !node.reachable));
     let short = named(nodes_where(status, |node| node.disk_short));
     let change = status.change.as_ref().filter(|change| {
-        matches!(
-            change.state(),
-            v1::ChangeState::Running | v1::ChangeState::Paused
-        )
+        matches!(change.state(), v1::ChangeState::Running | v1::ChangeState::Paused)
     });
     let levels = status.nodes.iter().map(supported_level);
     let target_level = levels.fold(NEWEST_LEVEL, u32::max);
@@ -188,10 +169,7 @@ fn report(status: &v1::ClusterStatus, verified: Option<&v1::VerifyResponse>) -> 
                 "change",
                 "no layout change is in progress",
                 change.map(|change| {
-                    format!(
-                        "change {} is in progress; wait for it, or cancel it",
-                        change.id
-                    )
+                    format!("change {} is in progress; wait for it, or cancel it", change.id)
                 }),
             ),
             check_replicas(status),
@@ -234,9 +212,7 @@ impl Client {
         &self,
         actor: &str,
     ) -> Result<v1::FinishUpgradeResponse, Error> {
-        let request = v1::FinishUpgradeRequest {
-            actor: actor.to_owned(),
-        };
+        let request = v1::FinishUpgradeRequest { actor: actor.to_owned() };
         let finished = self.call_patiently(rpc::cluster::FinishUpgrade, request);
         finished.await.map_err(|error| match error.code() {
             Code::Unsupported => error.with_message(

@@ -32,9 +32,7 @@ impl Client {
     /// # Errors
     /// Fails if the request cannot be completed.
     pub async fn views(&self) -> Result<Vec<v1::View>, Error> {
-        let request = v1::ListViewsRequest {
-            workspace: self.workspace.to_string(),
-        };
+        let request = v1::ListViewsRequest { workspace: self.workspace.to_string() };
         let answer = self.call(rpc::views::List, request);
         Ok(answer.await?.views)
     }

@@ -15,7 +15,6 @@ impl Client {
         mut request: v1::CountByWeekRequest,
     ) -> Result<v1::CountByWeekResponse, Error> {
         request.workspace = self.workspace.to_string();
-        self.call_patiently(rpc::executions::CountByWeek, request)
-            .await
+        self.call_patiently(rpc::executions::CountByWeek, request).await
     }
 }

@@ -135,10 +135,7 @@ impl Worker {
         };
         let what = match result {
             Ok(result) => What::Done(result.to_string().into()),
-            Err(error) => What::Failed(v1::CallFailure {
-                error,
-                ..Default::default()
-            }),
+            Err(error) => What::Failed(v1::CallFailure { error, ..Default::default() }),
         };
         // If the result is lost, the lease expires and the call is retried.
         let _ = self.settle(&call.id, what).await;
@@ -147,14 +144,9 @@ impl Worker {
     async fn settle(&self, id: &str, what: What) -> Result<v1::SettleCallResponse, Error> {
         let request = v1::SettleCallRequest {
             workspace: self.client.workspace.to_string(),
-            result: Some(v1::CallResult {
-                id: id.to_owned(),
-                what: Some(what),
-            }),
+            result: Some(v1::CallResult { id: id.to_owned(), what: Some(what) }),
             worker: self.name.clone(),
         };
-        self.client
-            .call_patiently(rpc::workers::Settle, request)
-            .await
+        self.client.call_patiently(rpc::workers::Settle, request).await
     }
 }

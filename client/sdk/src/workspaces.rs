@@ -19,9 +19,7 @@ impl Client {
     /// # Errors
     /// Fails if the workspace does not exist, or the caller has no access to it.
     pub async fn get_workspace(&self, name: &str) -> Result<v1::GetWorkspaceResponse, Error> {
-        let request = v1::GetWorkspaceRequest {
-            workspace: name.to_owned(),
-        };
+        let request = v1::GetWorkspaceRequest { workspace: name.to_owned() };
         self.call(rpc::workspaces::Get, request).await
     }
 
@@ -66,8 +64,7 @@ impl Client {
     /// # Errors
     /// Fails if the request cannot be completed.
     pub async fn set_quotas(&self, request: v1::SetQuotasRequest) -> Result<v1::Workspace, Error> {
-        self.call_patiently(rpc::workspaces::SetQuotas, request)
-            .await
+        self.call_patiently(rpc::workspaces::SetQuotas, request).await
     }
 
     /// Changes a workspace's allowed senders or destinations, and reports what they block.
@@ -108,10 +105,7 @@ impl Client {
         name: &str,
         steps: Vec<v1::RehearsalStep>,
     ) -> Result<Vec<v1::RehearsalResult>, Error> {
-        let request = v1::RehearseRequest {
-            workspace: name.to_owned(),
-            steps,
-        };
+        let request = v1::RehearseRequest { workspace: name.to_owned(), steps };
         let response = self.call_patiently(rpc::workspaces::Rehearse, request);
         Ok(response.await?.results)
     }
@@ -121,11 +115,8 @@ impl Client {
     /// # Errors
     /// The cluster's feature level is below 10.
     pub async fn applied(&self) -> Result<v1::ListAppliedResponse, Error> {
-        let request = v1::ListAppliedRequest {
-            workspace: self.workspace().to_owned(),
-        };
-        self.call_patiently(rpc::workspaces::ListApplied, request)
-            .await
+        let request = v1::ListAppliedRequest { workspace: self.workspace().to_owned() };
+        self.call_patiently(rpc::workspaces::ListApplied, request).await
     }
 
     /// Records the fingerprints of the definitions that `sojourn apply` saved, so that it can detect later edits made
@@ -143,9 +134,7 @@ impl Client {
             fingerprints: fingerprints.into_iter().collect(),
             actor: actor.to_owned(),
         };
-        self.call(rpc::workspaces::RecordApplied, request)
-            .await
-            .map(drop)
+        self.call(rpc::workspaces::RecordApplied, request).await.map(drop)
     }
 
     /// Reopens a deleted workspace.
@@ -153,10 +142,8 @@ impl Client {
     /// # Errors
     /// Fails once the erasure of its customers is due.
     pub async fn restore_workspace(&self, name: &str, actor: &str) -> Result<v1::Workspace, Error> {
-        let request = v1::RestoreWorkspaceRequest {
-            workspace: name.to_owned(),
-            actor: actor.to_owned(),
-        };
+        let request =
+            v1::RestoreWorkspaceRequest { workspace: name.to_owned(), actor: actor.to_owned() };
         self.call_patiently(rpc::workspaces::Restore, request).await
     }
 }

@@ -31,11 +31,7 @@ async fn rows_that_run_backwards_are_sent_by_time_unless_the_order_is_given() {
     let newest_first = table(&[("d", 9), ("c", 8), ("b", 8), ("a", 1)]);
     let file = folder.file("a.csv", &newest_first);
     for (more, expected, talk_of) in [
-        (
-            &[][..],
-            ["a", "b", "c", "d"],
-            "2 rows are earlier than the same customer's previous row",
-        ),
+        (&[][..], ["a", "b", "c", "d"], "2 rows are earlier than the same customer's previous row"),
         (&["--order", "time"][..], ["a", "b", "c", "d"], ""),
         (&["--order", "file"][..], ["d", "c", "b", "a"], ""),
     ] {
@@ -59,19 +55,13 @@ async fn files_go_by_their_first_rows_and_rows_between_one_another() {
     let world = World::faultless();
     let server = Server::start(&world);
     let (exit, _, talk) = import(&server, &[&april, &march], &IDS).await;
-    assert_eq!(
-        (exit, world.state().applied["c1"].join("")),
-        (Exit::Done, "abcd".into())
-    );
+    assert_eq!((exit, world.state().applied["c1"].join("")), (Exit::Done, "abcd".into()));
     assert!(!talk.contains("warning"), "{talk}");
 
     let world = World::faultless();
     let server = Server::start(&world);
     let (exit, data, talk) = import(&server, &[&april, &march, &late], &IDS).await;
-    assert_eq!(
-        (exit, world.state().applied["c1"].join("")),
-        (Exit::Done, "abxcdy".into())
-    );
+    assert_eq!((exit, world.state().applied["c1"].join("")), (Exit::Done, "abxcdy".into()));
     assert!(talk.contains("the files overlap in time"), "{talk}");
     let report = json(&data);
     let rows: Vec<_> = (0..3_usize)
@@ -88,10 +78,7 @@ async fn a_row_without_an_id_counts_once_for_each_time_that_it_happened() {
     let row = |day: u32| format!("2026-03-{day:02},c1,stamp.given\n");
     // Two identical rows are two events. Tuesday's export repeats both after a new row, so it adds only one.
     let monday = folder.file("monday.csv", format!("time,card,what\n{0}{0}", row(2)));
-    let tuesday = folder.file(
-        "tuesday.csv",
-        format!("time,card,what\n{}{1}{1}", row(3), row(2)),
-    );
+    let tuesday = folder.file("tuesday.csv", format!("time,card,what\n{}{1}{1}", row(3), row(2)));
     for file in [&monday, &tuesday] {
         let time = ["--time", "time", "--time-zone", "UTC", "--no-resume"];
         let (exit, _, talk) = import(&server, &[file], &time).await;
@@ -169,26 +156,18 @@ async fn a_simulation_reports_incidents_and_columns_become_numbers() {
     let file = folder.file("gifts.csv", gifts);
     let (exit, data, talk) = simulate(&folder, &[&file], &["--data", "amount"]).await;
     assert_eq!(exit, Exit::Done);
-    assert!(
-        talk.contains("warning: 1 incident:\n  1 × patron: "),
-        "{talk}"
-    );
+    assert!(talk.contains("warning: 1 incident:\n  1 × patron: "), "{talk}");
     let report = json(&data);
     assert_eq!(report["reports"][0]["incidents"], 1);
     assert!(
-        report["incidents"][0]["message"]
-            .as_str()
-            .is_some_and(|m| m.contains("text")),
+        report["incidents"][0]["message"].as_str().is_some_and(|m| m.contains("text")),
         "{report}"
     );
     let numbers = ["--data", "amount:number", "--decimal-comma"];
     let (exit, data, talk) = simulate(&folder, &[&file], &numbers).await;
     assert_eq!(exit, Exit::Done);
     assert!(!talk.contains("incident"), "{talk}");
-    assert_eq!(
-        json(&data)["reports"][0]["outcomes"][0]["outcome"],
-        "patron"
-    );
+    assert_eq!(json(&data)["reports"][0]["outcomes"][0]["outcome"], "patron");
 }
 
 #[tokio::test]

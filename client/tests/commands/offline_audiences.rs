@@ -23,17 +23,10 @@ async fn a_test_finds_its_audiences_beside_it_or_on_the_command_line() {
                  { after: 15d, expect: { audiences: [dormant], outcome: asked } }] }]";
     let test = file(&folder, "win_back.test.yaml", tests);
     let (exit, _, talk) = run(&["journey", "test", &test]).await;
-    assert!(
-        exit == Exit::No && talk.contains("--audience FILE"),
-        "{talk}"
-    );
+    assert!(exit == Exit::No && talk.contains("--audience FILE"), "{talk}");
     let (exit, data, talk) = run(&["journey", "test", &test, "--audience", &audience]).await;
     assert_eq!(exit, Exit::Done, "{data}{talk}");
-    file(
-        &folder,
-        "win_back.test.yaml",
-        &format!("audiences: [dormant.yaml]\n{tests}"),
-    );
+    file(&folder, "win_back.test.yaml", &format!("audiences: [dormant.yaml]\n{tests}"));
     let (exit, data, talk) = run(&["journey", "test", &test]).await;
     assert_eq!(exit, Exit::Done, "{data}{talk}");
 }
@@ -49,10 +42,7 @@ async fn a_simulation_counts_members_and_shares_per_day_between_customers() {
     words.extend(["--id", "id", "--time", "time", "--customer", "user=user"]);
     words.extend(["--type-const", "app.login"]);
     let (exit, _, talk) = run(&words).await;
-    assert!(
-        exit == Exit::Usage && talk.contains("the audience `dormant`"),
-        "{talk}"
-    );
+    assert!(exit == Exit::Usage && talk.contains("the audience `dormant`"), "{talk}");
 
     let audience = file(&folder, "dormant.yaml", DORMANT);
     words.extend(["--audience", &audience]);
@@ -62,14 +52,7 @@ async fn a_simulation_counts_members_and_shares_per_day_between_customers() {
     assert_eq!(report["audiences"]["dormant"]["members"], 4);
     assert_eq!(report["reports"][0]["started"], 3, "{data}");
 
-    file(
-        &folder,
-        "dormant.yaml",
-        "audience: dormant\nwhen: plan == 1\n",
-    );
+    file(&folder, "dormant.yaml", "audience: dormant\nwhen: plan == 1\n");
     let (exit, _, talk) = run(&words).await;
-    assert!(
-        exit == Exit::No && talk.contains("dormant.yaml:2:7: error"),
-        "{talk}"
-    );
+    assert!(exit == Exit::No && talk.contains("dormant.yaml:2:7: error"), "{talk}");
 }

@@ -103,16 +103,8 @@ const SAVED: &str = "Orders of March;;;\n\
                      ;05.03.2026;11:00;paid\n";
 
 /// The flags that map the columns of `SAVED`.
-const COLUMNS: [&str; 8] = [
-    "--customer",
-    "c=order",
-    "--type",
-    "step",
-    "--time",
-    "day",
-    "--time-of-day",
-    "clock",
-];
+const COLUMNS: [&str; 8] =
+    ["--customer", "c=order", "--type", "step", "--time", "day", "--time-of-day", "clock"];
 
 #[tokio::test]
 async fn a_log_is_read_as_people_save_it_and_says_what_does_not_count() {
@@ -125,34 +117,21 @@ async fn a_log_is_read_as_people_save_it_and_says_what_does_not_count() {
     assert_eq!(exit, Exit::Done, "{talk}");
     let found = json(&data);
     assert_eq!(found["summary"]["cases"], 2);
-    assert_eq!(
-        found["summary"]["last_event"],
-        "2026-03-05T10:00:00.000000Z"
-    );
+    assert_eq!(found["summary"]["last_event"], "2026-03-05T10:00:00.000000Z");
     assert_eq!(found["dfg"][0]["sum"], 3600.0);
     assert_eq!(found["left_out"][0]["events"], 1);
-    assert!(
-        talk.contains("1 event is left out, the first on line 6"),
-        "{talk}"
-    );
-    assert!(
-        talk.contains("the log has no activity called \"paied\""),
-        "{talk}"
-    );
+    assert!(talk.contains("1 event is left out, the first on line 6"), "{talk}");
+    assert!(talk.contains("the log has no activity called \"paied\""), "{talk}");
 
     let words = [&["path", "overview", &log][..], &COLUMNS[..]].concat();
     let (exit, data, talk) = run(&words).await;
     assert_eq!(exit, Exit::Done, "{talk}");
-    assert!(
-        data.starts_with("2 cases with 3 events of 2 activities"),
-        "{data}"
-    );
+    assert!(data.starts_with("2 cases with 3 events of 2 activities"), "{data}");
     assert!(data.contains("placed → paid"), "{data}");
 
-    for (language, words) in [
-        ("mermaid", ["flowchart TD", "\"1, 1 h\""]),
-        ("dot", ["digraph", "\"1, 1 h\""]),
-    ] {
+    for (language, words) in
+        [("mermaid", ["flowchart TD", "\"1, 1 h\""]), ("dot", ["digraph", "\"1, 1 h\""])]
+    {
         let more = ["path", "graph", &log, "--config", &config, "--to", language];
         let (exit, data, _) = run(&more).await;
         assert_eq!(exit, Exit::Done);
@@ -168,16 +147,10 @@ async fn a_report_without_what_it_needs_names_it() {
     let (exit, _, talk) = run(&["path", "report", &log, "--report", "funnel"]).await;
     assert_eq!(exit, Exit::Usage);
     assert!(talk.contains("`funnel`, with its steps"), "{talk}");
-    let wrong = folder
-        .file("wrong.json", r#"{"goal": ["a"]}"#)
-        .display()
-        .to_string();
+    let wrong = folder.file("wrong.json", r#"{"goal": ["a"]}"#).display().to_string();
     let (exit, _, talk) = run(&["path", "report", &log, "--config", &wrong]).await;
     assert_eq!(exit, Exit::Usage);
-    assert!(
-        talk.contains("unknown field `goal`, expected one of"),
-        "{talk}"
-    );
+    assert!(talk.contains("unknown field `goal`, expected one of"), "{talk}");
 }
 
 #[tokio::test]
@@ -217,40 +190,16 @@ const VISITS: &str = "case,what,when\n\
 async fn a_draft_of_a_journey_moves_the_same_customers_the_same_ways() {
     let folder = Folder::new();
     let log = folder.file("visits.csv", VISITS).display().to_string();
-    let config = folder
-        .file("goals.json", r#"{"goals": "pay"}"#)
-        .display()
-        .to_string();
-    let flags = [
-        "--customer",
-        "case=case",
-        "--type",
-        "what",
-        "--time",
-        "when",
-    ];
-    let words = [
-        &["path", "draft", &log, "--config", &config][..],
-        &flags[..],
-    ]
-    .concat();
+    let config = folder.file("goals.json", r#"{"goals": "pay"}"#).display().to_string();
+    let flags = ["--customer", "case=case", "--type", "what", "--time", "when"];
+    let words = [&["path", "draft", &log, "--config", &config][..], &flags[..]].concat();
     let (exit, text, talk) = run(&words).await;
     assert_eq!(exit, Exit::Done, "{talk}");
-    assert!(
-        text.contains("which 4 of 4 customers took (100 %)"),
-        "{text}"
-    );
+    assert!(text.contains("which 4 of 4 customers took (100 %)"), "{text}");
     assert!(text.contains("{ stage: pay, end: converted }"), "{text}");
-    assert!(
-        talk.contains("4 of 4 customers who took these paths take the same route"),
-        "{talk}"
-    );
+    assert!(talk.contains("4 of 4 customers who took these paths take the same route"), "{talk}");
     let draft = folder.file("draft.yaml", text).display().to_string();
-    let words = [
-        &["simulate", &draft, "--json", "--input", &log][..],
-        &flags[..],
-    ]
-    .concat();
+    let words = [&["simulate", &draft, "--json", "--input", &log][..], &flags[..]].concat();
     let (exit, data, talk) = run(&words).await;
     assert_eq!(exit, Exit::Done, "{talk}");
     let report = &json(&data)["reports"][0];
@@ -259,12 +208,7 @@ async fn a_draft_of_a_journey_moves_the_same_customers_the_same_ways() {
         .map(|flow| format!("{} {} {}", flow["from"], flow["to"], flow["count"]).replace('"', ""))
         .collect();
     let expected = ["ask pay 1", "open_shop ask 1", "open_shop pay 2"];
-    assert!(
-        expected
-            .iter()
-            .all(|flow| flows.iter().any(|found| found == flow)),
-        "{flows:?}"
-    );
+    assert!(expected.iter().all(|flow| flows.iter().any(|found| found == flow)), "{flows:?}");
 }
 
 #[tokio::test]
@@ -286,10 +230,7 @@ async fn a_log_is_written_for_other_programs_and_says_the_same_there() {
         let (exit, data, talk) = run(&["path", "report", &written]).await;
         assert_eq!(exit, Exit::Done, "{format}: {talk}");
         let mut expected = json(&expected);
-        expected
-            .as_object_mut()
-            .expect("reports")
-            .remove("left_out");
+        expected.as_object_mut().expect("reports").remove("left_out");
         assert_eq!(json(&data), expected, "{format}");
     }
 }
@@ -338,31 +279,17 @@ async fn two_groups_differ_in_what_they_do_and_how_long_they_take() {
     let compare = ["path", "compare", &log, "--group"];
     let (exit, data, talk) = run(&[&compare[..], &[r#"{"has": "desk.called"}"#]].concat()).await;
     assert_eq!(exit, Exit::Done, "{talk}");
-    assert!(
-        data.starts_with("50 customers in the first group, 50 others"),
-        "{data}"
-    );
-    for row in [
-        "100 %",
-        "20 %",
-        "have shop.paid",
-        "of shop.seen are the last",
-    ] {
+    assert!(data.starts_with("50 customers in the first group, 50 others"), "{data}");
+    for row in ["100 %", "20 %", "have shop.paid", "of shop.seen are the last"] {
         assert!(data.contains(row), "{row}: {data}");
     }
     let few = [&compare[..], &[r#"{"begun": {"from": "2027-01-01"}}"#]].concat();
     let (exit, _, talk) = run(&few).await;
     assert_eq!(exit, Exit::Done);
-    assert!(
-        talk.contains("too few customers for a significant result"),
-        "{talk}"
-    );
+    assert!(talk.contains("too few customers for a significant result"), "{talk}");
     let (exit, _, talk) = run(&[&compare[..], &["has: it"]].concat()).await;
     assert_eq!(exit, Exit::Usage);
-    assert!(
-        talk.contains("--group has: it: expected a condition"),
-        "{talk}"
-    );
+    assert!(talk.contains("--group has: it: expected a condition"), "{talk}");
 }
 
 #[tokio::test]
@@ -381,25 +308,14 @@ stages:
     let words = ["path", "conformance", &log, "--model", &journey];
     let (exit, data, talk) = run(&words).await;
     assert_eq!(exit, Exit::Done, "{talk}");
-    assert!(
-        data.starts_with("90 of 100 customers (90 %) followed the model"),
-        "{data}"
-    );
+    assert!(data.starts_with("90 of 100 customers (90 %) followed the model"), "{data}");
     assert!(data.contains("10  shop.seen → shop.paid"), "{data}");
     // Signal types that the journey does not use are not counted as deviations.
     let less = text.replace("desk.called", "desk.visited");
     let other = folder.file("other.yaml", less).display().to_string();
     let (_, data, _) = run(&["path", "conformance", &log, "--model", &other]).await;
     assert!(data.contains("60  shop.seen → shop.paid"), "{data}");
-    let (_, data, _) = run(&[
-        "path",
-        "conformance",
-        &log,
-        "--model",
-        &journey,
-        "--hide",
-        "shop.p*",
-    ])
-    .await;
+    let (_, data, _) =
+        run(&["path", "conformance", &log, "--model", &journey, "--hide", "shop.p*"]).await;
     assert!(data.starts_with("100 of 100 customers"), "{data}");
 }

@@ -10,9 +10,7 @@ async fn nothing_after_an_unreadable_row_is_sent() {
     let world = World::faultless();
     let server = Server::start(&world);
     let folder = Folder::new();
-    let mut rows = ["id,app,act", "first,ada,A", ",ada,A"]
-        .map(String::from)
-        .to_vec();
+    let mut rows = ["id,app,act", "first,ada,A", ",ada,A"].map(String::from).to_vec();
     rows.extend((0..2000).map(|n| format!("e{n},c{n},A")));
     let file = folder.file("a.csv", rows.join("\n"));
     let (exit, data, talk) = import(&server.url(), &file, &["--strict"]).await;
@@ -47,10 +45,7 @@ async fn a_corrected_row_is_not_skipped_when_it_sorts_earlier() {
     let mut rows = vec!["id,app,act,at,note".to_owned()];
     rows.extend((0..100).map(|n| format!("e{n},c{n},A,2020-06-01T10:00:00Z,{note}")));
     let save = |day: &str| {
-        folder.file(
-            "a.csv",
-            format!("{}\nlast,ada,A,{day}T10:00:00Z,\n", rows.join("\n")),
-        )
+        folder.file("a.csv", format!("{}\nlast,ada,A,{day}T10:00:00Z,\n", rows.join("\n")))
     };
     let flags = ["--strict", "--time", "at", "--order", "time", "--yes"];
     let (exit, data, talk) = import(&server.url(), &save("2020-13-01"), &flags).await;
@@ -69,10 +64,7 @@ async fn a_corrected_row_is_not_skipped_when_it_sorts_earlier() {
     save("2020-01-13");
     let (exit, data, talk) = import(&server.url(), &file, &flags).await;
     assert_eq!(exit, Exit::No, "{talk}");
-    assert!(
-        (data + &talk).contains("earlier version of the data"),
-        "{talk}"
-    );
+    assert!((data + &talk).contains("earlier version of the data"), "{talk}");
 
     std::fs::remove_file(state_file).expect("the state file");
     let (exit, _, talk) = import(&server.url(), &file, &flags).await;

@@ -39,10 +39,7 @@ impl World {
         if state.admin.changes.len() > 1 {
             state.admin.changes.pop_front();
         }
-        v1::ClusterStatus {
-            change,
-            ..state.admin.status.clone()
-        }
+        v1::ClusterStatus { change, ..state.admin.status.clone() }
     }
 
     pub fn get_plan(&self, request: Request<v1::PlanRequest>) -> v1::PlanResponse {
@@ -73,12 +70,7 @@ impl World {
         request: Request<v1::ControlRequest>,
     ) -> Result<Response<v1::ControlResponse>, Status> {
         let r = request.into_inner();
-        self.asked(format!(
-            "{} {} by {}",
-            r.kind().as_str_name(),
-            r.id,
-            r.actor
-        ))?;
+        self.asked(format!("{} {} by {}", r.kind().as_str_name(), r.id, r.actor))?;
         let change = self.change();
         Ok(Response::new(v1::ControlResponse { change }))
     }
@@ -89,10 +81,7 @@ impl World {
     ) -> Result<Response<v1::TransferResponse>, Status> {
         let r = request.into_inner();
         self.asked(format!("transfer {} to {} by {}", r.shard, r.to, r.actor))?;
-        Ok(Response::new(v1::TransferResponse {
-            owner: r.to,
-            was: 1,
-        }))
+        Ok(Response::new(v1::TransferResponse { owner: r.to, was: 1 }))
     }
 
     pub fn compare(&self, request: Request<v1::VerifyRequest>) -> v1::VerifyResponse {
@@ -105,9 +94,5 @@ impl World {
 
 fn wishes(wishes: &[v1::Wish]) -> String {
     let texts: Vec<String> = wishes.iter().map(|w| format!("{:?}", w.wish)).collect();
-    texts
-        .join(", ")
-        .replace("Some(", "")
-        .replace("))", ")")
-        .to_lowercase()
+    texts.join(", ").replace("Some(", "").replace("))", ")").to_lowercase()
 }

@@ -66,11 +66,7 @@ impl State {
             return Handling::Take;
         }
         let owner = topology.owner(workspace, &customer.name, &customer.value);
-        let count = if owner == node {
-            &mut topology.straight
-        } else {
-            &mut topology.astray
-        };
+        let count = if owner == node { &mut topology.straight } else { &mut topology.astray };
         *count.entry(node).or_default() += 1;
         if topology.mute.contains(&node) {
             Handling::Mute
@@ -179,10 +175,7 @@ impl Node {
         signal: &v1::Signal,
     ) -> (Fault, Option<v1::item_result::Result>) {
         let customer = signal.identifiers.first().cloned().unwrap_or_default();
-        let asked = self
-            .world
-            .state()
-            .handling_of(self.id, workspace, &customer);
+        let asked = self.world.state().handling_of(self.id, workspace, &customer);
         match (&asked, asked.item()) {
             (_, Some(item)) => (Fault::Overload, Some(v1::item_result::Result::Error(item))),
             (Handling::Mute, _) => (Fault::Silent, None),

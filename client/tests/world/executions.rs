@@ -18,10 +18,7 @@ impl executions_server::Executions for Node {
     ) -> Result<Response<v1::GetReceiptResponse>, Status> {
         let r = request.into_inner();
         let customer = r.customer.unwrap_or_default();
-        let asked = self
-            .world
-            .state()
-            .handling_of(self.id, &r.workspace, &customer);
+        let asked = self.world.state().handling_of(self.id, &r.workspace, &customer);
         match (&asked, asked.status()) {
             (_, Some(status)) => return Err(status),
             (Handling::Mute, _) => std::future::pending().await,
@@ -29,9 +26,7 @@ impl executions_server::Executions for Node {
         }
         let receipt = self.world.state().receipt(&r.source, &r.signal_id);
         match receipt {
-            Some(receipt) => Ok(Response::new(v1::GetReceiptResponse {
-                receipt: Some(receipt),
-            })),
+            Some(receipt) => Ok(Response::new(v1::GetReceiptResponse { receipt: Some(receipt) })),
             None => Err(Status::not_found("no such signal")),
         }
     }

@@ -41,10 +41,7 @@ impl Pins {
         self.last.store(number, Ordering::Relaxed);
         held.insert(number, 1);
         drop(held);
-        let pin = Pin {
-            pins: self.clone(),
-            numbers: vec![number],
-        };
+        let pin = Pin { pins: self.clone(), numbers: vec![number] };
         Ok((number, pin))
     }
 
@@ -55,10 +52,7 @@ impl Pins {
             *held.entry(*number).or_default() += 1;
         }
         drop(held);
-        Pin {
-            pins: self.clone(),
-            numbers,
-        }
+        Pin { pins: self.clone(), numbers }
     }
 
     pub(crate) fn is_free(&self) -> bool {

@@ -27,10 +27,7 @@ impl IncomingCheckpoint {
         Ok(IncomingCheckpoint {
             store,
             group,
-            generation: Generation {
-                number,
-                ..Generation::default()
-            },
+            generation: Generation { number, ..Generation::default() },
             pin,
         })
     }
@@ -59,8 +56,7 @@ impl IncomingCheckpoint {
         }
         for batch in chunks.chunks(BATCH_CHUNKS) {
             let stored: Vec<Vec<u8>> = batch.iter().map(|chunk| chunk.to_vec()).collect();
-            self.store
-                .put_chunks(self.group, generation.number, generation.chunks, &stored)?;
+            self.store.put_chunks(self.group, generation.number, generation.chunks, &stored)?;
             generation.chunks += stored.len() as u32;
         }
         Ok(())
@@ -80,10 +76,7 @@ impl IncomingCheckpoint {
             )));
         }
         self.store.flush(self.group)?;
-        let manifest = Manifest {
-            cover: Some(cover),
-            generations: vec![self.generation],
-        };
+        let manifest = Manifest { cover: Some(cover), generations: vec![self.generation] };
         Ok((manifest, self.pin))
     }
 }

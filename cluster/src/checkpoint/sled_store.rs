@@ -109,15 +109,11 @@ fn guarded<T>(doing: &str, call: impl FnOnce() -> sled::Result<T>) -> Result<T, 
                 | sled::Error::Unsupported(_) => true,
                 sled::Error::CollectionNotFound(_) => false,
             };
-            Err(StoreFault {
-                what: format!("{doing}: {e}"),
-                damaged,
-            })
+            Err(StoreFault { what: format!("{doing}: {e}"), damaged })
         }
-        Err(panic) => Err(StoreFault {
-            what: format!("{doing}: {}", panic_text(&*panic)),
-            damaged: true,
-        }),
+        Err(panic) => {
+            Err(StoreFault { what: format!("{doing}: {}", panic_text(&*panic)), damaged: true })
+        }
     }
 }
 
@@ -137,11 +133,7 @@ impl SledStore {
             Ok(why) => Some(set_aside(dir, why)?),
             Err(e) if e.kind() == std::io::ErrorKind::NotFound => None,
             Err(e) => {
-                return Err(OpenError::io(
-                    "reading the marker of damaged checkpoints",
-                    &marker,
-                    e,
-                ));
+                return Err(OpenError::io("reading the marker of damaged checkpoints", &marker, e));
             }
         };
         loop {
@@ -151,9 +143,7 @@ impl SledStore {
                     aside = Some(set_aside(dir, fault.what)?)
                 }
                 Err(fault) if fault.what.contains("could not acquire lock") => {
-                    return Err(OpenError::Locked {
-                        path: dir.to_owned(),
-                    });
+                    return Err(OpenError::Locked { path: dir.to_owned() });
                 }
                 Err(fault) => {
                     return Err(OpenError::io("opening the checkpoints", dir, fault.what));
@@ -164,32 +154,22 @@ impl SledStore {
 
     fn try_open(dir: &Path, cache_bytes: u64) -> Result<Self, StoreFault> {
         let opened = RwLock::new(Some(open_sled(dir, cache_bytes)?));
-        Ok(SledStore {
-            opened,
-            unflushed: Mutex::default(),
-            cache_bytes,
-            dir: dir.to_owned(),
-        })
+        Ok(SledStore { opened, unflushed: Mutex::default(), cache_bytes, dir: dir.to_owned() })
     }
 
     /// Fails if the disk is nearly full; see [`RESERVE_BYTES`].
     fn check_room(&self, doing: &str) -> Result<(), StoreFault> {
-        let refused = |what: String| {
-            Err(StoreFault {
-                what: format!("{doing}: {what}"),
-                damaged: false,
-            })
-        };
+        let refused =
+            |what: String| Err(StoreFault { what: format!("{doing}: {what}"), damaged: false });
         match fs2::available_space(&self.dir) {
             Ok(free) if free >= RESERVE_BYTES => Ok(()),
             Ok(free) => refused(format!(
                 "the disk of {} has {free} bytes left, expected at least {RESERVE_BYTES}; free some space",
                 self.dir.display()
             )),
-            Err(e) => refused(format!(
-                "cannot determine the free space of {}: {e}",
-                self.dir.display()
-            )),
+            Err(e) => {
+                refused(format!("cannot determine the free space of {}: {e}", self.dir.display()))
+            }
         }
     }
 
@@ -236,20 +216,12 @@ fn open_sled(dir: &Path, cache_bytes: u64) -> Result<OpenSled, StoreFault> {
             .open()?;
         let chunks = db.open_tree("chunks")?;
         let manifests = db.open_tree("manifests")?;
-        Ok(OpenSled {
-            number: OPENINGS.fetch_add(1, Ordering::Relaxed),
-            db,
-            chunks,
-            manifests,
-        })
+        Ok(OpenSled { number: OPENINGS.fetch_add(1, Ordering::Relaxed), db, chunks, manifests })
     })
 }
 
 fn set_aside(dir: &Path, why: String) -> Result<SetAside, OpenError> {
-    let name = dir
-        .file_name()
-        .and_then(|n| n.to_str())
-        .unwrap_or("checkpoints");
+    let name = dir.file_name().and_then(|n| n.to_str()).unwrap_or("checkpoints");
     let free = (1..)
         .map(|n| dir.with_file_name(format!("{name}.damaged-{n}")))
         .find(|path| !path.exists());
@@ -323,10 +295,7 @@ impl CheckpointStore for SledStore {
 
     fn manifest(&self, group: GroupId) -> Result<Option<Vec<u8>>, StoreFault> {
         self.with("reading a manifest", |open| {
-            Ok(open
-                .manifests
-                .get(group.0.to_be_bytes())?
-                .map(|v| v.to_vec()))
+            Ok(open.manifests.get(group.0.to_be_bytes())?.map(|v| v.to_vec()))
         })
     }
 
@@ -373,11 +342,7 @@ impl CheckpointStore for SledStore {
                         return Err(super::fault(what));
                     }
                     _ => {
-                        let next = Reading {
-                            sequence,
-                            first: value,
-                            rest: Vec::new(),
-                        };
+                        let next = Reading { sequence, first: value, rest: Vec::new() };
                         if let Some(whole) = reading.replace(next) {
                             whole.give(each)?;
                         }
@@ -393,10 +358,8 @@ impl CheckpointStore for SledStore {
             let mut numbers = Vec::new();
             let mut from = chunk_key(group, 0, 0);
             // Seek once per generation instead of scanning every chunk.
-            while let Some(found) = open
-                .chunks
-                .range(from..=chunk_key(group, u64::MAX, u32::MAX))
-                .next()
+            while let Some(found) =
+                open.chunks.range(from..=chunk_key(group, u64::MAX, u32::MAX)).next()
             {
                 let Some((number, ..)) = parse_key(&found?.0) else {
                     break;

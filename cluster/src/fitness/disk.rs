@@ -47,11 +47,7 @@ impl DiskWatch {
         let id = writes.next;
         writes.next += 1;
         writes.running.insert(id, 0);
-        RunningWrite {
-            watch: self,
-            id,
-            started: Instant::now(),
-        }
+        RunningWrite { watch: self, id, started: Instant::now() }
     }
 
     /// How long the oldest write has been running, if the disk has stalled. Time during which the whole process was

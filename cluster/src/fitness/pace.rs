@@ -27,11 +27,7 @@ impl Sampler {
     /// fsyncs.
     pub fn sample(&mut self, mean: Option<Duration>, log_syncs: u64) -> Option<Duration> {
         let has_written = std::mem::replace(&mut self.log_syncs, log_syncs) != log_syncs;
-        self.idle_rounds = if has_written {
-            0
-        } else {
-            self.idle_rounds.saturating_add(1)
-        };
+        self.idle_rounds = if has_written { 0 } else { self.idle_rounds.saturating_add(1) };
         mean.filter(|mean| has_written || *mean >= SLOW || self.idle_rounds >= Self::IDLE_AFTER)
     }
 }
@@ -70,12 +66,8 @@ impl Pace {
         }
         self.delay = write.unwrap_or_default().max(late);
         let is_slow = self.delay >= SLOW;
-        let faster = peers
-            .iter()
-            .flatten()
-            .filter(|peer| **peer <= self.delay / LAG_FACTOR);
+        let faster = peers.iter().flatten().filter(|peer| **peer <= self.delay / LAG_FACTOR);
         self.slow.observe(is_slow);
-        self.lagging
-            .observe(is_slow && is_majority(faster.count(), peers.len()));
+        self.lagging.observe(is_slow && is_majority(faster.count(), peers.len()));
     }
 }

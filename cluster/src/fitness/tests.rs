@@ -31,10 +31,7 @@ impl Nodes {
 
     fn yielding(&self) -> Vec<NodeId> {
         let all: BTreeSet<NodeId> = self.0.keys().copied().collect();
-        all.iter()
-            .copied()
-            .filter(|id| self.0[id].yields(GROUP, &all))
-            .collect()
+        all.iter().copied().filter(|id| self.0[id].yields(GROUP, &all)).collect()
     }
 }
 
@@ -50,13 +47,7 @@ fn a_node_yields_only_if_it_is_impaired_and_another_can_lead() {
     check("two of five", 5, |_, to| to < 4, &[], &[4, 5]);
     check("one link", 3, |from, to| (from, to) != (1, 3), &[], &[]);
     check("a dead node", 3, |from, to| from != 3 && to != 3, &[], &[]);
-    check(
-        "the only possible leader",
-        3,
-        |from, to| (from, to) == (3, 1),
-        &[],
-        &[],
-    );
+    check("the only possible leader", 3, |from, to| (from, to) == (3, 1), &[], &[]);
     check("one disk", 3, |_, _| true, &[2], &[2]);
     check("two disks", 3, |_, _| true, &[1, 2], &[]);
     check("the only disk", 1, |_, _| true, &[1], &[]);
@@ -97,12 +88,7 @@ fn each_relapse_lengthens_the_probation() {
 #[test]
 fn a_busy_disk_has_not_stalled() {
     let disk = DiskWatch::default();
-    for (rounds, expected) in [
-        (6, None),
-        (6, None),
-        (7, Some(Duration::from_secs(3))),
-        (1, None),
-    ] {
+    for (rounds, expected) in [(6, None), (6, None), (7, Some(Duration::from_secs(3))), (1, None)] {
         let _write = disk.begin();
         (0..rounds).for_each(|_| disk.start_round());
         assert_eq!(disk.stalled_for(), expected);
@@ -124,11 +110,8 @@ fn only_a_node_that_stays_much_slower_than_its_peers_lags() {
         ] {
             for _ in 0..rounds {
                 for (id, delay) in (1..).zip(millis.map(Duration::from_millis)) {
-                    let (write, late) = if is_disk {
-                        (delay, Duration::ZERO)
-                    } else {
-                        (Duration::ZERO, delay)
-                    };
+                    let (write, late) =
+                        if is_disk { (delay, Duration::ZERO) } else { (Duration::ZERO, delay) };
                     nodes.node(id).measure(Some(write), late);
                 }
                 nodes.run(1, |_, _| true, &[]);
@@ -137,10 +120,7 @@ fn only_a_node_that_stays_much_slower_than_its_peers_lags() {
                 let expected = (slow.contains(&id), lagging.contains(&id));
                 assert_eq!((report.slow, report.lagging), expected, "{name}: node {id}");
             }
-            assert!(
-                nodes.yielding().is_empty(),
-                "{name}: a slow node may still be elected"
-            );
+            assert!(nodes.yielding().is_empty(), "{name}: a slow node may still be elected");
         }
     }
 }

@@ -86,11 +86,7 @@ impl GroupInner {
             vote,
             last: self.log.behind_left().or(self.log.last()),
             leads,
-            wants_election: if is_elected {
-                !leads
-            } else {
-                self.wants_election()
-            },
+            wants_election: if is_elected { !leads } else { self.wants_election() },
             cannot_stand: !self.is_eligible() || !self.is_voter(),
             acknowledged: self.acknowledged_by(caller),
             vote_condition: self.recovery.vote_condition(caller),
@@ -201,9 +197,7 @@ impl GroupInner {
             }
             follows
         };
-        let is_followed = self
-            .unconfirmed_for()
-            .is_some_and(|age| age < UNDISPUTED_FOR)
+        let is_followed = self.unconfirmed_for().is_some_and(|age| age < UNDISPUTED_FOR)
             || self.roll_call(follows).await;
         self.contact.lock().is_deserted = !is_followed && !is_any_late;
     }
@@ -211,9 +205,7 @@ impl GroupInner {
     /// Whether this leader must not act as the owner, because another may be elected. openraft 0.9 does not check this.
     pub(super) fn has_lost_group(&self) -> bool {
         let led_for = self.led_since.lock().elapsed();
-        let age = self
-            .unconfirmed_for()
-            .map_or(led_for, |age| age.min(led_for));
+        let age = self.unconfirmed_for().map_or(led_for, |age| age.min(led_for));
         let is_deserted = self.contact.lock().is_deserted;
         self.yielding.resigned.load(Ordering::Acquire)
             || age > UNHEARD_FOR

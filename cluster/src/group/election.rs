@@ -103,10 +103,7 @@ impl GroupInner {
         let (vote, is_saving) = (self.log.latest_vote(), self.log.is_saving_vote());
         let silence = &mut self.contact.lock().silence;
         if is_saving || silence.vote != vote {
-            *silence = Silence {
-                vote,
-                ..Silence::default()
-            };
+            *silence = Silence { vote, ..Silence::default() };
         }
         silence.ticks = silence.ticks.saturating_add(1);
         *silence
@@ -186,11 +183,7 @@ pub(super) async fn run(group: &GroupInner) {
         let is_urgent = is_alone || group.contact.lock().weaker_rival == Some(silence.vote);
         if !is_urgent || !*group.campaigns.lock() {
             group.check_leader(silence).await;
-            waited = if group.is_leader_gone() {
-                waited.saturating_add(1)
-            } else {
-                0
-            };
+            waited = if group.is_leader_gone() { waited.saturating_add(1) } else { 0 };
             let is_lagging = waited > 0 && group.settings.assessment.lock().fitness().lagging;
             let turn = (1 << lost) + if is_lagging { LAST_RANK + 1 } else { rank };
             if waited < turn || !group.could_win(silence).await {

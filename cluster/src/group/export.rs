@@ -30,10 +30,7 @@ pub struct Export {
 impl Group {
     /// Blocks this group's checkpoints. Release it quickly: if one is due, the other groups' checkpoints queue behind it.
     pub async fn hold_checkpoint(&self) -> HeldCheckpoint<'_> {
-        HeldCheckpoint {
-            group: self,
-            _one: self.inner.replica.hold_checkpoints().await,
-        }
+        HeldCheckpoint { group: self, _one: self.inner.replica.hold_checkpoints().await }
     }
 }
 
@@ -49,24 +46,12 @@ impl HeldCheckpoint<'_> {
         let manifest = handle.manifest.as_ref().ok_or(NONE)?;
         let at = Position::from(manifest.log_id().ok_or(NONE)?);
         let mut entries = VecDeque::new();
-        inner
-            .log
-            .each_for_machine(at.index + 1..index + 1, |entry| {
-                entries.push_back(entry);
-                Ok(())
-            })?;
-        let unread = manifest
-            .generations
-            .iter()
-            .map(|g| (g.number, 0..g.chunks))
-            .collect();
-        Ok(Export {
-            at,
-            entries,
-            group: inner.id,
-            handle,
-            unread,
-        })
+        inner.log.each_for_machine(at.index + 1..index + 1, |entry| {
+            entries.push_back(entry);
+            Ok(())
+        })?;
+        let unread = manifest.generations.iter().map(|g| (g.number, 0..g.chunks)).collect();
+        Ok(Export { at, entries, group: inner.id, handle, unread })
     }
 }
 
@@ -87,10 +72,7 @@ impl Export {
                 &mut |number, chunk| {
                     found = (number == wanted).then(|| checkpoint::unpack(chunk));
                     // Returning an error stops the read after one chunk.
-                    Err(StoreFault {
-                        what: missing(),
-                        damaged: false,
-                    })
+                    Err(StoreFault { what: missing(), damaged: false })
                 },
             );
             return match found {

@@ -49,9 +49,7 @@ impl From<ProposeError> for MemberError {
             ProposeError::NotOwner { leader } => MemberError::NotOwner { leader },
             ProposeError::Closed { reason } => MemberError::Closed { reason },
             ProposeError::Unknown { why } => MemberError::Unknown { why },
-            ProposeError::TooLarge { .. } => MemberError::Refused {
-                why: error.to_string(),
-            },
+            ProposeError::TooLarge { .. } => MemberError::Refused { why: error.to_string() },
         }
     }
 }
@@ -130,9 +128,7 @@ impl Group {
     ) -> Result<Position, MemberError> {
         self.inner.must_own()?;
         if voters.is_empty() {
-            return Err(refused(
-                "no voters were given, expected at least one".to_owned(),
-            ));
+            return Err(refused("no voters were given, expected at least one".to_owned()));
         }
         let members = self.members();
         let strangers: Vec<NodeId> = voters
@@ -159,9 +155,7 @@ impl Group {
         self.inner.must_own()?;
         let members = self.members();
         if members.voters.contains(&node) {
-            return Err(refused(format!(
-                "node {node} is a voter; change the voters to remove it"
-            )));
+            return Err(refused(format!("node {node} is a voter; change the voters to remove it")));
         }
         if !members.learners.contains(&node) {
             return Err(refused(format!("node {node} does not belong to the group")));

@@ -111,12 +111,7 @@ impl Group {
     pub async fn confirmed_voters(&self) -> BTreeSet<NodeId> {
         self.log_confirmed().await;
         let voters = self.inner.raft.with_raft_state(|state| {
-            state
-                .membership_state
-                .effective()
-                .membership()
-                .voter_ids()
-                .collect()
+            state.membership_state.effective().membership().voter_ids().collect()
         });
         voters.await.unwrap_or_default()
     }
@@ -248,9 +243,7 @@ pub(super) async fn run(group: &GroupInner) {
             Some(inquiry) => inquiry.peers_to_ask(own_last),
             None => return,
         };
-        let calls = peers
-            .into_iter()
-            .map(async |peer| (peer, group.call(peer).await));
+        let calls = peers.into_iter().map(async |peer| (peer, group.call(peer).await));
         let replies = join_all(calls).await;
 
         for (_, reply) in &replies {
@@ -282,9 +275,7 @@ fn inquiry_is_complete(group: &GroupInner) -> bool {
     let own_vote = group.log.latest_vote();
     let own_last = group.log.last();
     let inquiry = group.recovery.inquiry.lock();
-    inquiry
-        .as_ref()
-        .is_none_or(|inquiry| inquiry.is_complete(own_vote, own_last))
+    inquiry.as_ref().is_none_or(|inquiry| inquiry.is_complete(own_vote, own_last))
 }
 
 async fn confirm_log(group: &GroupInner) {

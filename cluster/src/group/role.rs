@@ -53,14 +53,8 @@ fn barrier(raft: Raft, epoch: u64, after: Duration) -> BarrierFuture {
         if !after.is_zero() {
             tokio::time::sleep(after).await;
         }
-        let proposal = Proposal {
-            kind: EntryKind::Barrier,
-            body: nonce.into(),
-        };
-        raft.client_write(proposal)
-            .await
-            .ok()
-            .map(|written| written.log_id)
+        let proposal = Proposal { kind: EntryKind::Barrier, body: nonce.into() };
+        raft.client_write(proposal).await.ok().map(|written| written.log_id)
     })
 }
 
@@ -130,9 +124,7 @@ pub(super) async fn watch_role(inner: Arc<GroupInner>) {
             break;
         }
     }
-    inner.role.send_replace(Role::Closed {
-        reason: closed_reason(&inner),
-    });
+    inner.role.send_replace(Role::Closed { reason: closed_reason(&inner) });
 }
 
 /// Waits for the pending barrier. Never resolves if there is none.

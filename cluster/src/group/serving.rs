@@ -97,10 +97,7 @@ impl Group {
         let answer = answer.map_err(|e| e.to_string())?;
         if !matches!(answer, AppendEntriesResponse::HigherVote(_)) {
             let mut heard = self.inner.heard.lock();
-            if heard
-                .replace(sent)
-                .is_none_or(|before| before.elapsed() >= super::SILENCE)
-            {
+            if heard.replace(sent).is_none_or(|before| before.elapsed() >= super::SILENCE) {
                 self.inner.missed.store(committed, Ordering::Release);
             }
             drop(heard);
@@ -125,14 +122,9 @@ impl Group {
         }
 
         self.inner.check_may_follow(request.vote)?;
-        if !self
-            .inner
-            .recovery
-            .vote_condition(from)
-            .is_met_by(request.last_log_id)
-        {
+        if !self.inner.recovery.vote_condition(from).is_met_by(request.last_log_id) {
             return Err(
-                "it has restarted, and another node may have more than the candidate".to_owned(),
+                "it has restarted, and another node may have more than the candidate".to_owned()
             );
         }
 
@@ -160,17 +152,13 @@ impl Group {
         }
         let found = inner.log.latest_vote();
         if found != vote {
-            return Err(format!(
-                "found vote {found}, expected the leader's vote, {vote}"
-            ));
+            return Err(format!("found vote {found}, expected the leader's vote, {vote}"));
         }
         if inner.log.last() != last {
             return Ok(wire::behind("its log is behind the leader's"));
         }
         if !inner.recovery.is_confirmed() {
-            return Ok(wire::behind(
-                "it has restarted, and is comparing its log with its peers'",
-            ));
+            return Ok(wire::behind("it has restarted, and is comparing its log with its peers'"));
         }
         let less = inner.log.behind_left().is_some();
         if less || inner.held_back.load(Ordering::Acquire) > 0 || !inner.is_whole() {
@@ -198,9 +186,7 @@ impl Group {
     pub(crate) fn hold_back(&self) -> HeldBack {
         self.inner.held_back.fetch_add(1, Ordering::AcqRel);
         self.inner.campaign_if_whole();
-        HeldBack {
-            inner: self.inner.clone(),
-        }
+        HeldBack { inner: self.inner.clone() }
     }
 
     /// Rechecks whether this replica may stand for election.
@@ -220,8 +206,6 @@ impl Group {
         snapshot: Snapshot<TypeConfig>,
     ) -> Result<Vote, String> {
         let installed = self.inner.raft.install_full_snapshot(vote, snapshot).await;
-        installed
-            .map(|answer| answer.vote)
-            .map_err(|e| e.to_string())
+        installed.map(|answer| answer.vote).map_err(|e| e.to_string())
     }
 }

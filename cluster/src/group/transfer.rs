@@ -42,10 +42,7 @@ pub enum TransferError {
     NotOwner { leader: Option<NodeId> },
     /// The target is not a voter.
     #[error("node {node} is not a voter in the group; the voters are {voters:?}")]
-    NoVoter {
-        node: NodeId,
-        voters: BTreeSet<NodeId>,
-    },
+    NoVoter { node: NodeId, voters: BTreeSet<NodeId> },
     /// Another transfer or a membership change is in progress.
     #[error("{why}; try again later")]
     Busy { why: String },
@@ -112,10 +109,7 @@ impl Group {
         let metrics = inner.raft.metrics();
         let metrics = metrics.borrow();
         let matched = metrics.replication.as_ref().and_then(|r| r.get(&node));
-        matched
-            .copied()
-            .flatten()
-            .is_some_and(|at| at.index + NEAR >= last)
+        matched.copied().flatten().is_some_and(|at| at.index + NEAR >= last)
     }
 
     /// Waits until `node` has nearly caught up ([`Group::is_near`]), or this node stops leading.
@@ -161,10 +155,7 @@ impl Group {
         }
         // Do the unavoidable waiting first, while proposals are still accepted.
         tokio::time::sleep_until(inner.votes_from()).await;
-        if tokio::time::timeout_at(deadline, self.near(node))
-            .await
-            .is_err()
-        {
+        if tokio::time::timeout_at(deadline, self.near(node)).await.is_err() {
             let why =
                 format!("node {node} is more than {NEAR} entries behind, or is not responding");
             return Err(TransferError::Late { why });
@@ -279,10 +270,7 @@ impl Group {
         // Make sure that the published role has changed before returning.
         let mut role = inner.role.subscribe();
         let followed = role.wait_for(|role| !matches!(role, Role::Owner { .. } | Role::Leading));
-        followed
-            .await
-            .map(drop)
-            .map_err(|_| TransferError::NotOwner { leader: None })
+        followed.await.map(drop).map_err(|_| TransferError::NotOwner { leader: None })
     }
 
     async fn ask_to_lead(

@@ -62,12 +62,9 @@ impl Host {
             opening.close().await?;
             opening.forget().await
         });
-        forgetting.await.unwrap_or_else(|ended| {
-            Err(ForgetError::Busy {
-                group: id,
-                why: ended.to_string(),
-            })
-        })
+        forgetting
+            .await
+            .unwrap_or_else(|ended| Err(ForgetError::Busy { group: id, why: ended.to_string() }))
     }
 }
 
@@ -90,10 +87,7 @@ impl GroupLock {
         let until = Instant::now() + LET_GO_WITHIN;
         while let Some(why) = group.in_use() {
             if Instant::now() >= until {
-                return Err(ForgetError::Busy {
-                    group: self.id,
-                    why: why.to_owned(),
-                });
+                return Err(ForgetError::Busy { group: self.id, why: why.to_owned() });
             }
             tokio::time::sleep(LOOK_EVERY).await;
         }
@@ -107,11 +101,7 @@ impl GroupLock {
     async fn mark(&self) -> Result<(), ForgetError> {
         let (shared, group) = (&*self.shared, self.id);
         shared.writer.drop_mark(group);
-        let mark = Op::Put {
-            group,
-            key: MetaKey::Forgetting,
-            value: vec![format::FORMAT],
-        };
+        let mark = Op::Put { group, key: MetaKey::Forgetting, value: vec![format::FORMAT] };
         let marked = shared.writer.write_and_wait([mark]).await;
         marked.map_err(ForgetError::Failed)
     }
@@ -127,26 +117,16 @@ impl GroupLock {
             let deleted = checkpoint::forget(&*store, group);
             deleted.map_err(|fault| fault.what)
         });
-        deleted
-            .await
-            .flatten()
-            .map_err(|why| ForgetError::Store { group, why })?;
+        deleted.await.flatten().map_err(|why| ForgetError::Store { group, why })?;
         let writer = shared.writer.clone();
-        let log = shared
-            .env
-            .executor
-            .blocking(move || GroupLog::open(group, writer, 0));
+        let log = shared.env.executor.blocking(move || GroupLog::open(group, writer, 0));
         let why = |why: String| ForgetError::Store { group, why };
         let log = log.await.map_err(why)?.map_err(|e| why(e.to_string()))?;
         let left = log.leave();
         let mut ops = vec![Op::Clean { group }];
         if left != Tombstone::default() {
             let value = format::encode_left(&left);
-            ops.push(Op::Put {
-                group,
-                key: MetaKey::Left,
-                value,
-            });
+            ops.push(Op::Put { group, key: MetaKey::Left, value });
         }
         let _freeing = shared.freeing.lock().await;
         let cleaned = shared.writer.write_and_wait(ops).await;

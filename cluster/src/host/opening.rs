@@ -38,10 +38,7 @@ impl Host {
         machine: Arc<dyn Machine>,
         voters: Vec<NodeId>,
     ) -> Result<Group, OpenError> {
-        let Some(rank) = voters
-            .iter()
-            .position(|voter| *voter == self.shared.cfg.node)
-        else {
+        let Some(rank) = voters.iter().position(|voter| *voter == self.shared.cfg.node) else {
             return Err(OpenError::Config {
                 name: "voters".to_owned(),
                 why: format!(
@@ -126,15 +123,8 @@ impl Host {
         };
         let executor = shared.env.executor.clone();
         let store = shared.env.checkpoints.clone();
-        let replica = Arc::new(Replica::new(
-            id,
-            machine,
-            store,
-            executor.clone(),
-            bounds,
-            ask,
-            give_up,
-        ));
+        let replica =
+            Arc::new(Replica::new(id, machine, store, executor.clone(), bounds, ask, give_up));
         let (writer, cache_bytes) = (shared.writer.clone(), cfg.log_cache_bytes);
         let loaded = {
             let replica = replica.clone();
@@ -147,9 +137,7 @@ impl Host {
         let (log, opened) = loaded.await.map_err(machine_error)??;
         log.follow(replica.applied().subscribe(), replica.ending());
         let new = log.is_new();
-        let sm = StateMachine {
-            replica: replica.clone(),
-        };
+        let sm = StateMachine { replica: replica.clone() };
         let replay_error = |why: String| match replica.broken_reason() {
             Some(why) => machine_error(why),
             None => shared.damaged(id, &why),
@@ -225,9 +213,7 @@ async fn replay(
     mut log: GroupLog,
     mut machine: StateMachine,
 ) -> Result<BTreeSet<NodeId>, StorageError> {
-    let state = StorageHelper::new(&mut log, &mut machine)
-        .get_initial_state()
-        .await?;
+    let state = StorageHelper::new(&mut log, &mut machine).get_initial_state().await?;
     let members = state.membership_state.effective().membership();
     Ok(members.nodes().map(|(node, _)| *node).collect())
 }
@@ -245,10 +231,7 @@ async fn begin(raft: &Raft, members: BTreeSet<NodeId>) -> Result<(), String> {
 async fn begin_later(group: GroupId, raft: Raft, members: BTreeSet<NodeId>, rank: usize) {
     let mut metrics = raft.metrics();
     let begun = metrics.wait_for(|now| now.last_log_index.is_some());
-    if tokio::time::timeout(BEGIN_AFTER * rank as u32, begun)
-        .await
-        .is_ok()
-    {
+    if tokio::time::timeout(BEGIN_AFTER * rank as u32, begun).await.is_ok() {
         // Another voter initialised the group, or it has closed.
         return;
     }

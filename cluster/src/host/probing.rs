@@ -70,9 +70,7 @@ fn round(shared: &HostShared, write: Option<Duration>, late: Duration) {
     };
     for node in due {
         let probe = FrameBody::Probe(report.clone());
-        let response = shared
-            .transport
-            .ask(node, GroupId::CATALOG, probe, PROBE_WITHIN);
+        let response = shared.transport.ask(node, GroupId::CATALOG, probe, PROBE_WITHIN);
         let assessment = shared.assessment.clone();
         tokio::spawn(async move {
             let report = response.await.ok().map(|body| match body {
@@ -84,7 +82,5 @@ fn round(shared: &HostShared, write: Option<Duration>, late: Duration) {
         });
     }
     groups.iter().for_each(Group::follow_fitness);
-    shared
-        .fitness
-        .send_if_modified(|old| std::mem::replace(old, fitness) != fitness);
+    shared.fitness.send_if_modified(|old| std::mem::replace(old, fitness) != fitness);
 }

@@ -29,11 +29,7 @@ impl Activity {
     fn look(&mut self, written: u64, may_rest: bool) -> Option<Due> {
         let busy =
             written.saturating_sub(std::mem::replace(&mut self.written, written)) >= BUSY_BYTES;
-        self.quiet = if busy {
-            Some(0)
-        } else {
-            self.quiet.map(|looks| looks + 1)
-        };
+        self.quiet = if busy { Some(0) } else { self.quiet.map(|looks| looks + 1) };
         match self.quiet? {
             CHECKPOINT_AFTER => Some(Due::Checkpoint),
             REST_AFTER.. if may_rest => {
@@ -80,11 +76,7 @@ mod tests {
     fn a_load_is_followed_by_one_checkpoint_and_one_rest_though_signals_trickle() {
         let (mut activity, mut written, mut done) = (Activity::default(), 0, Vec::new());
         for look in 0..500 {
-            written += if (90..=100).contains(&look) {
-                1 << 20
-            } else {
-                900
-            };
+            written += if (90..=100).contains(&look) { 1 << 20 } else { 900 };
             done.extend(activity.look(written, look >= 140).map(|due| (look, due)));
         }
         assert_eq!(done, [(110, Due::Checkpoint), (140, Due::Rest)]);

@@ -23,28 +23,16 @@ impl Host {
         machine: Arc<dyn Machine>,
     ) -> Result<Option<Position>, String> {
         let shared = &self.shared;
-        let bounds = CheckpointLimits {
-            log_bytes: u64::MAX,
-            waiting_bytes: u64::MAX,
-        };
+        let bounds = CheckpointLimits { log_bytes: u64::MAX, waiting_bytes: u64::MAX };
         let (store, executor) = (shared.env.checkpoints.clone(), shared.env.executor.clone());
-        let replica = Replica::new(
-            id,
-            machine,
-            store,
-            executor,
-            bounds,
-            Box::new(|| {}),
-            Box::new(|_| {}),
-        );
+        let replica =
+            Replica::new(id, machine, store, executor, bounds, Box::new(|| {}), Box::new(|_| {}));
         let log = GroupLog::open(id, shared.writer.clone(), 0).map_err(|e| e.to_string())?;
         replica.load(&log).map_err(|e| e.to_string())?;
         let (loaded, last) = (replica.applied_log_id(), log.last());
         let after = |id: Option<LogId>| id.map_or(0, |id| id.index + 1);
         log.each_for_machine(after(loaded)..after(last), |entry| {
-            replica
-                .guard(|machine| Ok(machine.apply(entry.at, entry.kind, &entry.body)))
-                .map(drop)
+            replica.guard(|machine| Ok(machine.apply(entry.at, entry.kind, &entry.body))).map(drop)
         })?;
         Ok(last.max(loaded).map(Position::from))
     }
@@ -68,38 +56,26 @@ impl Host {
     ) -> Result<(), String> {
         let (env, node) = (&self.shared.env, self.shared.cfg.node);
         // Act as if the next entry had changed the membership.
-        let at = Position {
-            term: after.term + 1,
-            node,
-            index: after.index + 1,
-        };
+        let at = Position { term: after.term + 1, node, index: after.index + 1 };
         let id = LogId::from(at);
         let members =
             StoredMembership::new(Some(id), Membership::new(vec![BTreeSet::from([node])], ()));
         let cover = format::cover(group.0, Some(id), &members);
         let mut cut = machine.cut(at, true);
-        let written = checkpoint::write(
-            &*env.checkpoints,
-            &Pins::default(),
-            group,
-            cover,
-            None,
-            &mut *cut,
-        );
+        let written =
+            checkpoint::write(&*env.checkpoints, &Pins::default(), group, cover, None, &mut *cut);
         cut.done(written.is_ok());
         written.map_err(|e| e.to_string())?;
         let marks = [
-            (
-                MetaKey::Vote,
-                format::encode_vote(&Vote::new(at.term, node)),
-            ),
+            (MetaKey::Vote, format::encode_vote(&Vote::new(at.term, node))),
             (MetaKey::Committed, format::encode_log_id(&id)),
             (MetaKey::Purged, format::encode_log_id(&id)),
         ];
-        let written = self
-            .shared
-            .writer
-            .write_and_wait(marks.map(|(key, value)| Op::Put { group, key, value }));
+        let written = self.shared.writer.write_and_wait(marks.map(|(key, value)| Op::Put {
+            group,
+            key,
+            value,
+        }));
         futures::executor::block_on(written).map_err(|e| e.to_string())
     }
 }

@@ -40,9 +40,7 @@ impl Host {
             group.release_log(applied).await.map_err(failed)?;
             let _held = group.hold_checkpoint().await;
             group.replica().delete_old().await;
-            self.require_one_checkpoint(group.id())
-                .await
-                .map_err(failed)?;
+            self.require_one_checkpoint(group.id()).await.map_err(failed)?;
         }
         Ok(())
     }
@@ -53,10 +51,7 @@ impl Host {
             let manifest = checkpoint::manifest(&*store, id).map_err(|fault| fault.what)?;
             let named = manifest.unwrap_or_default().generations;
             let stored = store.generations(id).map_err(|fault| fault.what)?;
-            if stored
-                .iter()
-                .all(|number| named.iter().any(|g| g.number == *number))
-            {
+            if stored.iter().all(|number| named.iter().any(|g| g.number == *number)) {
                 Ok(())
             } else {
                 Err("a snapshot or backup is still using an older checkpoint".to_owned())

@@ -21,8 +21,7 @@ impl HostShared {
         if self.fitness.borrow().disk_stalled && self.stats.disk.stalled_for().is_some() {
             return Err("its disk has stalled".to_owned());
         }
-        self.group(id)
-            .ok_or_else(|| format!("{id} is not open on node {}", self.cfg.node))
+        self.group(id).ok_or_else(|| format!("{id} is not open on node {}", self.cfg.node))
     }
 
     /// Answers a roll call for a replica that cannot answer it.

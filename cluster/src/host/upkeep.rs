@@ -39,9 +39,8 @@ pub(super) async fn make_checkpoints(
             CheckpointRequest::Due(id) => (id, None),
             CheckpointRequest::Now(id, tell) => (id, Some(tell)),
         };
-        let known = shared
-            .upgrade()
-            .and_then(|shared| Some((shared.group(id)?, shared.keep_log_bytes())));
+        let known =
+            shared.upgrade().and_then(|shared| Some((shared.group(id)?, shared.keep_log_bytes())));
         let Some((group, keep)) = known else {
             if let Some(tell) = tell {
                 drop(tell.send(Err(CheckpointError::Closed)));
@@ -112,11 +111,8 @@ pub(super) fn start_purging(shared: &Arc<HostShared>) -> Result<Option<JoinHandl
     if matches!(shared.env.executor, Executor::Tasks { .. }) {
         return Ok(None);
     }
-    let (weak, signal, every) = (
-        Arc::downgrade(shared),
-        shared.purge.clone(),
-        shared.cfg.purge_every,
-    );
+    let (weak, signal, every) =
+        (Arc::downgrade(shared), shared.purge.clone(), shared.cfg.purge_every);
     let run = move || {
         loop {
             let mut ended = signal.ended.lock();
@@ -131,14 +127,8 @@ pub(super) fn start_purging(shared: &Arc<HostShared>) -> Result<Option<JoinHandl
             purge_once(&shared);
         }
     };
-    let started = std::thread::Builder::new()
-        .name("sojourn-purge".to_owned())
-        .spawn(run);
+    let started = std::thread::Builder::new().name("sojourn-purge".to_owned()).spawn(run);
     started.map(Some).map_err(|e| {
-        OpenError::io(
-            "starting the thread that frees log files",
-            shared.env.log.place(),
-            e,
-        )
+        OpenError::io("starting the thread that frees log files", shared.env.log.place(), e)
     })
 }

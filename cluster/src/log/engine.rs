@@ -31,10 +31,7 @@ pub struct LogFiles {
 
 impl Default for LogFiles {
     fn default() -> Self {
-        LogFiles {
-            file_bytes: 64 << 20,
-            purge_bytes: 1 << 30,
-        }
+        LogFiles { file_bytes: 64 << 20, purge_bytes: 1 << 30 }
     }
 }
 
@@ -162,14 +159,8 @@ fn place(group: GroupId, key: MetaKey) -> (u64, Vec<u8>) {
 }
 
 fn store_error(doing: &str, error: &Error) -> StoreError {
-    let damaged = matches!(
-        error,
-        Error::Corruption(_) | Error::Codec(_) | Error::Protobuf(_)
-    );
-    StoreError {
-        what: format!("{doing}: {error}"),
-        damaged,
-    }
+    let damaged = matches!(error, Error::Corruption(_) | Error::Codec(_) | Error::Protobuf(_));
+    StoreError { what: format!("{doing}: {error}"), damaged }
 }
 
 impl<F: FileSystem> EngineLog<F> {
@@ -222,25 +213,14 @@ impl<F: FileSystem> EngineLog<F> {
             Ok(Err(e)) => return Err(scan::damaged(dir, &e.to_string())),
             Err(panic) => return Err(scan::damaged(dir, &panic_text(&*panic))),
         };
-        Ok((
-            EngineLog {
-                engine,
-                writing: Mutex::default(),
-                dir: dir.to_owned(),
-            },
-            torn,
-        ))
+        Ok((EngineLog { engine, writing: Mutex::default(), dir: dir.to_owned() }, torn))
     }
 
     fn try_write(&self, ops: &[Op]) -> Result<(), Error> {
         let mut batch = LogBatch::with_capacity(ops.len());
         for op in ops {
             match op {
-                Op::Append {
-                    group,
-                    first,
-                    entries,
-                } => {
+                Op::Append { group, first, entries } => {
                     let raw: Vec<RawEntry> = entries
                         .iter()
                         .zip(*first..)
@@ -275,17 +255,11 @@ impl<F: FileSystem> EngineLog<F> {
 /// Checks the lock in advance, because raft-engine reports a held lock as a generic error.
 pub(crate) fn check_lock(dir: &Path) -> Result<(), OpenError> {
     let path = dir.join("LOCK");
-    let file = File::options()
-        .create(true)
-        .truncate(false)
-        .write(true)
-        .open(&path);
+    let file = File::options().create(true).truncate(false).write(true).open(&path);
     let file = file.map_err(|e| OpenError::io("opening the lock", &path, e))?;
     match file.try_lock() {
         Ok(()) => Ok(()),
-        Err(TryLockError::WouldBlock) => Err(OpenError::Locked {
-            path: dir.to_owned(),
-        }),
+        Err(TryLockError::WouldBlock) => Err(OpenError::Locked { path: dir.to_owned() }),
         Err(TryLockError::Error(e)) => Err(OpenError::io("locking", &path, e)),
     }
 }
@@ -332,10 +306,7 @@ impl<F: FileSystem + 'static> LogStore for EngineLog<F> {
     }
 
     fn bounds(&self, group: GroupId) -> Option<(u64, u64)> {
-        Some((
-            self.engine.first_index(region(group))?,
-            self.engine.last_index(region(group))?,
-        ))
+        Some((self.engine.first_index(region(group))?, self.engine.last_index(region(group))?))
     }
 
     fn meta(&self, group: GroupId, key: MetaKey) -> Option<Vec<u8>> {
@@ -357,11 +328,9 @@ impl<F: FileSystem + 'static> LogStore for EngineLog<F> {
 
     fn purge_expired(&self) -> Result<Vec<GroupId>, StoreError> {
         match catch_unwind(AssertUnwindSafe(|| self.engine.purge_expired_files())) {
-            Ok(Ok(regions)) => Ok(regions
-                .into_iter()
-                .filter_map(|r| r.checked_sub(1))
-                .map(GroupId)
-                .collect()),
+            Ok(Ok(regions)) => {
+                Ok(regions.into_iter().filter_map(|r| r.checked_sub(1)).map(GroupId).collect())
+            }
             Ok(Err(e)) => Err(store_error("freeing old log files", &e)),
             Err(panic) => Err(StoreError {
                 what: format!("freeing old log files: {}", panic_text(&*panic)),
@@ -390,10 +359,7 @@ impl<F: FileSystem + 'static> LogStore for EngineLog<F> {
             Ok(Err(error)) => error.to_string(),
             Err(panic) => panic_text(&*panic),
         };
-        Err(StoreError {
-            what: format!("rewriting the log: {why}"),
-            damaged: false,
-        })
+        Err(StoreError { what: format!("rewriting the log: {why}"), damaged: false })
     }
 
     fn used_bytes(&self) -> u64 {

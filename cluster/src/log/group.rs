@@ -63,18 +63,14 @@ impl GroupLogState {
     /// Evicts the oldest entries down to `keep_bytes`. Entries from `keep_from` on stay, as they may not be stored yet.
     fn trim_recent(&mut self, keep_bytes: usize, keep_from: u64) {
         while self.recent_bytes > keep_bytes
-            && let Some(old) = self
-                .recent
-                .pop_front_if(|c| c.entry.log_id.index < keep_from)
+            && let Some(old) = self.recent.pop_front_if(|c| c.entry.log_id.index < keep_from)
         {
             self.recent_bytes -= old.bytes;
         }
     }
 
     fn first_recent(&self) -> u64 {
-        self.recent
-            .front()
-            .map_or(self.next(), |c| c.entry.log_id.index)
+        self.recent.front().map_or(self.next(), |c| c.entry.log_id.index)
     }
 }
 
@@ -161,17 +157,12 @@ impl GroupLog {
                 }
                 _ => {}
             }
-            let bytes = store
-                .read(group, next - 1, next, usize::MAX)
-                .map_err(|e| damaged(e.what))?;
+            let bytes =
+                store.read(group, next - 1, next, usize::MAX).map_err(|e| damaged(e.what))?;
             let bytes = bytes
                 .first()
                 .ok_or_else(|| damaged(format!("entry {} cannot be read", next - 1)))?;
-            Some(
-                format::decode_entry(bytes)
-                    .map_err(|e| damaged(e.to_string()))?
-                    .log_id,
-            )
+            Some(format::decode_entry(bytes).map_err(|e| damaged(e.to_string()))?.log_id)
         } else {
             purged
         };
@@ -308,10 +299,7 @@ impl GroupLog {
     pub(crate) fn leave(&self) -> Tombstone {
         let state = self.inner.state.lock();
         let given = |vote: Vote| Vote::new(vote.leader_id.term, vote.leader_id.node_id);
-        Tombstone {
-            vote: state.vote.map(given),
-            last: state.last.max(state.left.last),
-        }
+        Tombstone { vote: state.vote.map(given), last: state.last.max(state.left.last) }
     }
 
     /// The latest vote, even if it is not on disk yet.
@@ -338,21 +326,13 @@ impl GroupLog {
             return covered;
         }
         let state = self.inner.state.lock();
-        let before = state
-            .marks
-            .iter()
-            .rev()
-            .find(|(index, _)| *index <= covered);
+        let before = state.marks.iter().rev().find(|(index, _)| *index <= covered);
         let upto_covered = before.map_or(state.written_bytes, |(_, bytes)| *bytes);
         let limit = upto_covered.saturating_sub(keep_bytes);
         // Entries written before the group was opened have no samples in `marks`, so their size is unknown. They are purged
         // only once newer entries fill `keep_bytes`.
-        let kept_from = state
-            .marks
-            .iter()
-            .rev()
-            .find(|(_, bytes)| *bytes <= limit)
-            .map(|(index, _)| *index);
+        let kept_from =
+            state.marks.iter().rev().find(|(_, bytes)| *bytes <= limit).map(|(index, _)| *index);
         kept_from.unwrap_or(0).min(covered)
     }
 
@@ -371,11 +351,7 @@ impl GroupLog {
         let mut left = max_bytes;
         if from < first_recent {
             let upto = to.min(first_recent);
-            let stored = self
-                .inner
-                .writer
-                .store()
-                .read(self.inner.group, from, upto, max_bytes);
+            let stored = self.inner.writer.store().read(self.inner.group, from, upto, max_bytes);
             let stored = stored.map_err(|e| read_error(from, &e))?;
             let complete = stored.len() as u64 == upto - from;
             for bytes in &stored {

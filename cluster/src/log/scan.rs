@@ -101,9 +101,7 @@ fn record(data: &[u8], offset: usize, number: u64) -> Option<Record> {
 }
 
 fn check_sum(block: &[u8]) -> Option<u32> {
-    Some(crc32fast::hash(
-        block.get(..block.len().checked_sub(CHECKSUM)?)?,
-    ))
+    Some(crc32fast::hash(block.get(..block.len().checked_sub(CHECKSUM)?)?))
 }
 
 fn stored_sum(block: &[u8]) -> Option<u32> {
@@ -169,9 +167,7 @@ pub(crate) fn files(dir: &Path) -> Result<Vec<(FileQueue, u64, PathBuf)>, OpenEr
         std::fs::read_dir(dir).map_err(|e| OpenError::io("listing the log directory", dir, e))?;
     let mut found = Vec::new();
     for entry in listed {
-        let path = entry
-            .map_err(|e| OpenError::io("listing the log directory", dir, e))?
-            .path();
+        let path = entry.map_err(|e| OpenError::io("listing the log directory", dir, e))?.path();
         let Some(name) = path.file_name().and_then(|n| n.to_str()) else {
             continue;
         };
@@ -226,11 +222,7 @@ fn rest(data: &[u8], good: usize, number: u64) -> FileTail {
     if good == data.len() {
         return FileTail::Nothing;
     }
-    let Some(end) = data[good..]
-        .iter()
-        .rposition(|b| *b != 0)
-        .map(|at| good + at + 1)
-    else {
+    let Some(end) = data[good..].iter().rposition(|b| *b != 0).map(|at| good + at + 1) else {
         return FileTail::Reserved;
     };
     let mut at = good + 1;
@@ -249,9 +241,7 @@ fn rest(data: &[u8], good: usize, number: u64) -> FileTail {
     }
     match next_good {
         Some(next_good) => FileTail::Damaged { next_good, last },
-        None => FileTail::Torn {
-            bytes: (end - good) as u64,
-        },
+        None => FileTail::Torn { bytes: (end - good) as u64 },
     }
 }
 
@@ -305,11 +295,7 @@ pub(crate) fn cut_torn_tail(dir: &Path) -> Result<Vec<TornTail>, OpenError> {
         }
         if bytes > 0 {
             tracing::warn!(file = %path.display(), offset = scan.good_bytes, bytes, "truncated a torn record at the end of the log");
-            torn.push(TornTail {
-                file: path.clone(),
-                offset: scan.good_bytes,
-                bytes,
-            });
+            torn.push(TornTail { file: path.clone(), offset: scan.good_bytes, bytes });
         }
     }
     if !torn.is_empty() {
@@ -330,19 +316,13 @@ pub(crate) fn cut(path: &Path, bytes: u64) -> Result<(), OpenError> {
 
 /// Syncs a file or directory.
 pub(crate) fn sync(path: &Path) -> Result<(), OpenError> {
-    File::open(path)
-        .and_then(|file| file.sync_all())
-        .map_err(|e| OpenError::io("syncing", path, e))
+    File::open(path).and_then(|file| file.sync_all()).map_err(|e| OpenError::io("syncing", path, e))
 }
 
 /// Locates the first corruption in `dir`, which raft-engine's error `why` does not do.
 pub(crate) fn damaged(dir: &Path, why: &str) -> OpenError {
-    let scans = files(dir).and_then(|files| {
-        files
-            .iter()
-            .map(|(row, n, path)| file(*row, *n, path))
-            .collect()
-    });
+    let scans = files(dir)
+        .and_then(|files| files.iter().map(|(row, n, path)| file(*row, *n, path)).collect());
     let scans: Vec<FileScan> = match scans {
         Ok(scans) => scans,
         Err(e) => return e,

@@ -37,19 +37,13 @@ pub(crate) enum OnDurable {
 impl OnDurable {
     fn notify(self, result: &Result<(), Failure>) {
         match self {
-            OnDurable::Flushed {
-                callback,
-                durable,
-                next,
-            } => {
+            OnDurable::Flushed { callback, durable, next } => {
                 if result.is_ok() {
                     // Notifications are in write order, so the latest value is correct. A truncation lowers it separately.
                     durable.store(next, Ordering::Release);
                 }
                 callback.log_io_completed(
-                    result
-                        .clone()
-                        .map_err(|f| std::io::Error::other(f.to_string())),
+                    result.clone().map_err(|f| std::io::Error::other(f.to_string())),
                 );
             }
             OnDurable::Waiter(waiter) => drop(waiter.send(result.clone())),
@@ -149,9 +143,7 @@ impl LogWriter {
             store,
             stats,
         });
-        let writer = LogWriter {
-            shared: shared.clone(),
-        };
+        let writer = LogWriter { shared: shared.clone() };
         let thread = match executor {
             Executor::Threads => {
                 let shared = shared.clone();
@@ -206,8 +198,7 @@ impl LogWriter {
     ) -> Result<(), Failure> {
         let (tx, rx) = oneshot::channel();
         self.write(ops, OnDurable::Waiter(tx));
-        rx.await
-            .unwrap_or_else(|_| Err(self.shared.refusal("its writer has stopped")))
+        rx.await.unwrap_or_else(|_| Err(self.shared.refusal("its writer has stopped")))
     }
 
     /// Buffers a group's encoded commit position, to be written with the next entries.
@@ -283,10 +274,7 @@ impl Shared {
             WriterState::Open if !queue.has_work() => return Ok(None),
             WriterState::Open | WriterState::Closing => {}
         }
-        let mut batch = Batch {
-            ops: Vec::new(),
-            done: Vec::with_capacity(queue.changes.len()),
-        };
+        let mut batch = Batch { ops: Vec::new(), done: Vec::with_capacity(queue.changes.len()) };
         let mut bytes = 0;
         while let Some(change) = queue.changes.pop_front() {
             bytes += change.ops.iter().map(Op::entry_bytes).sum::<usize>();
@@ -301,11 +289,7 @@ impl Shared {
         // entries.
         queue.write_marks = false;
         for (group, value) in std::mem::take(&mut queue.marks) {
-            batch.ops.push(Op::Put {
-                group,
-                key: MetaKey::Committed,
-                value,
-            });
+            batch.ops.push(Op::Put { group, key: MetaKey::Committed, value });
         }
         Ok(Some(batch))
     }
@@ -362,11 +346,7 @@ impl Shared {
     }
 
     fn put(&self, ops: &[Op]) -> Result<(), StoreError> {
-        if ops.is_empty() {
-            Ok(())
-        } else {
-            self.store.write(ops)
-        }
+        if ops.is_empty() { Ok(()) } else { self.store.write(ops) }
     }
 
     fn notify(&self, batch: Batch, written: Result<(), StoreError>, took: std::time::Duration) {
@@ -444,9 +424,7 @@ mod tests {
 
     /// Queues five 30 MiB appends and a commit mark before the writer runs. Returns whether each append succeeded.
     async fn queue_much(log: &Arc<SimLog>) -> Vec<bool> {
-        let executor = Executor::Tasks {
-            write_takes: Arc::new(|| Duration::from_millis(1)),
-        };
+        let executor = Executor::Tasks { write_takes: Arc::new(|| Duration::from_millis(1)) };
         let failed = watch::Sender::new(None);
         let (writer, _guard) =
             LogWriter::start(log.clone(), &executor, Arc::default(), failed).expect("starts");

@@ -99,10 +99,7 @@ mod tests {
             !notices.may_defer(&notice),
             "a follower that is cut off now is missed at the next heartbeat"
         );
-        assert!(
-            !CommitNotices::default().may_defer(&notice),
-            "the check of a read"
-        );
+        assert!(!CommitNotices::default().may_defer(&notice), "the check of a read");
         for other in [empty(1, 5, 4), empty(2, 5, 5), empty(1, 6, 6)] {
             assert!(!confirmed().may_defer(&other), "{other:?}");
         }

@@ -45,10 +45,7 @@ fn even_out(places: &mut Places<'_, '_>, limit: Cost) {
         // Among equally loaded nodes, pick one that is the destination of a planned move, because redirecting that move
         // costs nothing.
         let gaining: BTreeSet<&NodeId> = places.shards.iter().flat_map(Shard::added).collect();
-        let others = places
-            .loads
-            .iter()
-            .filter(|(node, _)| !stuck.contains(*node));
+        let others = places.loads.iter().filter(|(node, _)| !stuck.contains(*node));
         let Some((&from, _)) =
             others.min_by_key(|(node, load)| Reverse((**load, gaining.contains(node))))
         else {
@@ -80,12 +77,7 @@ fn path(places: &Places<'_, '_>, start: NodeId, limit: Cost) -> Option<Vec<Step>
     let mut frontier = BTreeSet::from([start]);
     while !frontier.is_empty() {
         let (mut last_steps, mut onward) = (Vec::new(), Vec::new());
-        for (number, shard) in places
-            .shards
-            .iter()
-            .enumerate()
-            .filter(|(_, s)| !s.is_fixed)
-        {
+        for (number, shard) in places.shards.iter().enumerate().filter(|(_, s)| !s.is_fixed) {
             for &from in shard.nodes.iter().filter(|node| frontier.contains(node)) {
                 let step = |to| Step {
                     cost: cost(shard.before, from, to),
@@ -108,10 +100,7 @@ fn path(places: &Places<'_, '_>, start: NodeId, limit: Cost) -> Option<Vec<Step>
             }
         }
         let excess = |step: &Step| (places.loads[&step.to] + 1).saturating_sub(places.share);
-        if let Some(last) = last_steps
-            .into_iter()
-            .min_by_key(|step| (excess(step), *step))
-        {
+        if let Some(last) = last_steps.into_iter().min_by_key(|step| (excess(step), *step)) {
             let earlier = |step: &Step| reached.get(&step.from).copied();
             return Some(std::iter::successors(Some(last), earlier).collect());
         }
@@ -127,10 +116,7 @@ fn path(places: &Places<'_, '_>, start: NodeId, limit: Cost) -> Option<Vec<Step>
 /// Takes all steps, or none if two of them conflict in the same shard.
 fn take(places: &mut Places<'_, '_>, steps: &[Step]) -> bool {
     for (taken, step) in steps.iter().enumerate() {
-        if !places
-            .replacements(step.shard, step.from)
-            .contains(&step.to)
-        {
+        if !places.replacements(step.shard, step.from).contains(&step.to) {
             for step in steps[..taken].iter().rev() {
                 places.remove(step.shard, step.to);
                 places.add(step.shard, step.from);

@@ -36,10 +36,7 @@ pub(super) fn moves(
             continue;
         }
         let missing = |of: &[NodeId], from: &[NodeId]| -> Vec<NodeId> {
-            of.iter()
-                .filter(|node| !from.contains(node))
-                .copied()
-                .collect()
+            of.iter().filter(|node| !from.contains(node)).copied().collect()
         };
         let (add, remove) = (missing(voters, old), missing(old, voters));
         let live = old.iter().filter(|voter| !dead.contains(voter)).count();
@@ -53,12 +50,7 @@ pub(super) fn moves(
             Need::Prefers
         };
         let voters = voters.clone();
-        by_need.entry(need).or_default().push(Move {
-            shard,
-            add,
-            remove,
-            voters,
-        });
+        by_need.entry(need).or_default().push(Move { shard, add, remove, voters });
     }
     let (mut held, mut owned) = (BTreeMap::new(), BTreeMap::new());
     for shard in (0..before.shards()).map(ShardId) {

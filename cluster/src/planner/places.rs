@@ -27,11 +27,7 @@ pub(super) fn assign(
         // The voters that stay keep their order, because a different order would count as a move.
         let mut nodes = shard.nodes.clone();
         nodes.sort_by_key(|node| {
-            (
-                !owner.nodes.contains(node),
-                position(shard.before, *node),
-                shard.rank(*node),
-            )
+            (!owner.nodes.contains(node), position(shard.before, *node), shard.rank(*node))
         });
         nodes
     };
@@ -56,15 +52,8 @@ pub(super) struct Shard<'a> {
 
 impl<'a> Shard<'a> {
     fn new(before: &'a [NodeId], order: Vec<NodeId>, is_fixed: bool) -> Self {
-        let kept = before
-            .iter()
-            .filter(|node| is_fixed || order.contains(node));
-        Shard {
-            before,
-            nodes: kept.copied().collect(),
-            order,
-            is_fixed,
-        }
+        let kept = before.iter().filter(|node| is_fixed || order.contains(node));
+        Shard { before, nodes: kept.copied().collect(), order, is_fixed }
     }
 
     /// A node's position in ring order.
@@ -100,12 +89,7 @@ impl<'a, 'r> Places<'a, 'r> {
             loads.entry(*node).and_modify(|load| *load += 1);
         }
         let movable: Vec<usize> = (0..shards.len()).filter(|n| !shards[*n].is_fixed).collect();
-        let mut places = Places {
-            ring,
-            share: shards.len() * wanted / loads.len(),
-            shards,
-            loads,
-        };
+        let mut places = Places { ring, share: shards.len() * wanted / loads.len(), shards, loads };
         for shard in &movable {
             while let Some(node) = places.surplus(*shard, wanted) {
                 places.remove(*shard, node);
@@ -117,12 +101,7 @@ impl<'a, 'r> Places<'a, 'r> {
         }
         for shard in movable {
             for _ in places.shards[shard].nodes.len()..wanted {
-                let Shard {
-                    before,
-                    order,
-                    nodes,
-                    ..
-                } = &places.shards[shard];
+                let Shard { before, order, nodes, .. } = &places.shards[shard];
                 let mut candidates = ring.candidates(order, nodes);
                 // If the shard is losing its owner, the new replica may become the next one, so prefer nodes that own few
                 // shards.
@@ -149,12 +128,7 @@ impl<'a, 'r> Places<'a, 'r> {
         // Prefer to keep a node that is alone in its zone, then the owner, then the less loaded.
         shard.nodes.iter().copied().max_by_key(|node| {
             let owns = shard.before[0] == *node;
-            (
-                zones(&shard.without(*node)),
-                !owns,
-                self.loads[node],
-                shard.rank(*node),
-            )
+            (zones(&shard.without(*node)), !owns, self.loads[node], shard.rank(*node))
         })
     }
 

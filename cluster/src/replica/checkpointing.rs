@@ -165,9 +165,7 @@ impl Replica {
             snapshot_id: format!("{}-{}-{number}", self.group.0, shown(manifest.log_id())),
         };
         // Pin before releasing the state lock, so that a newer checkpoint cannot delete these generations first.
-        let pin = self
-            .pins
-            .hold(manifest.generations.iter().map(|g| g.number));
+        let pin = self.pins.hold(manifest.generations.iter().map(|g| g.number));
         let handle = SnapshotHandle {
             manifest: Some(manifest),
             store: self.store.clone(),
@@ -175,10 +173,7 @@ impl Replica {
             _pin: Some(Arc::new(pin)),
             own: false,
         };
-        Some(Snapshot {
-            meta,
-            snapshot: Box::new(handle),
-        })
+        Some(Snapshot { meta, snapshot: Box::new(handle) })
     }
 
     pub(super) fn no_snapshot(&self) -> SnapshotHandle {

@@ -70,10 +70,7 @@ impl RaftSnapshotBuilder<TypeConfig> for StateMachine {
             state.manifest.as_ref().and_then(Covering::log_id) > state.reported
         };
         if !unreported {
-            self.replica
-                .checkpoint()
-                .await
-                .map_err(|e| snapshot_error(&e))?;
+            self.replica.checkpoint().await.map_err(|e| snapshot_error(&e))?;
         }
         let snapshot = self.replica.snapshot().unwrap_or_else(|| Snapshot {
             meta: SnapshotMeta::default(),
@@ -155,9 +152,7 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
             state.full_next = false;
         }
         replica.delete_old().await;
-        replica
-            .applied
-            .send_replace(meta.last_log_id.map(Position::from));
+        replica.applied.send_replace(meta.last_log_id.map(Position::from));
         Ok(())
     }
 

@@ -52,10 +52,9 @@ impl State {
 
     fn pass(&mut self) -> Result<(), StoreFault> {
         match &mut self.fail_after {
-            Some(0) => Err(StoreFault {
-                what: "a simulated disk refused".to_owned(),
-                damaged: false,
-            }),
+            Some(0) => {
+                Err(StoreFault { what: "a simulated disk refused".to_owned(), damaged: false })
+            }
             Some(left) => {
                 *left -= 1;
                 Ok(())
@@ -106,13 +105,7 @@ impl SimCheckpoints {
     /// Flips a random bit in one of the group's chunks. Returns false if it has no chunks.
     pub fn flip_bit(&self, group: GroupId, dice: &mut Dice) -> bool {
         let mut state = self.state.lock();
-        let keys: Vec<_> = state
-            .safe
-            .chunks
-            .keys()
-            .filter(|key| key.0 == group)
-            .copied()
-            .collect();
+        let keys: Vec<_> = state.safe.chunks.keys().filter(|key| key.0 == group).copied().collect();
         let Some(key) = keys.get(dice.below(keys.len() as u64) as usize) else {
             return false;
         };
@@ -130,13 +123,7 @@ impl SimCheckpoints {
 
     /// How many chunks are stored for `group`, of generations old and new.
     pub fn chunks(&self, group: GroupId) -> usize {
-        self.state
-            .lock()
-            .now
-            .chunks
-            .keys()
-            .filter(|key| key.0 == group)
-            .count()
+        self.state.lock().now.chunks.keys().filter(|key| key.0 == group).count()
     }
 }
 
@@ -156,9 +143,7 @@ impl CheckpointStore for SimCheckpoints {
     }
 
     fn put_manifest(&self, group: GroupId, manifest: &[u8]) -> Result<(), StoreFault> {
-        self.state
-            .lock()
-            .change(Change::Manifest(group, manifest.to_vec()))
+        self.state.lock().change(Change::Manifest(group, manifest.to_vec()))
     }
 
     fn delete_manifest(&self, group: GroupId) -> Result<(), StoreFault> {
@@ -187,27 +172,15 @@ impl CheckpointStore for SimCheckpoints {
         let chunks: Vec<(u32, Vec<u8>)> = {
             let state = self.state.lock();
             let range = (group, generation, 0)..=(group, generation, u32::MAX);
-            state
-                .now
-                .chunks
-                .range(range)
-                .map(|(key, bytes)| (key.2, bytes.clone()))
-                .collect()
+            state.now.chunks.range(range).map(|(key, bytes)| (key.2, bytes.clone())).collect()
         };
-        chunks
-            .iter()
-            .try_for_each(|(sequence, bytes)| each(*sequence, bytes))
+        chunks.iter().try_for_each(|(sequence, bytes)| each(*sequence, bytes))
     }
 
     fn generations(&self, group: GroupId) -> Result<Vec<u64>, StoreFault> {
         let state = self.state.lock();
-        let mut numbers: Vec<u64> = state
-            .now
-            .chunks
-            .keys()
-            .filter(|key| key.0 == group)
-            .map(|key| key.1)
-            .collect();
+        let mut numbers: Vec<u64> =
+            state.now.chunks.keys().filter(|key| key.0 == group).map(|key| key.1).collect();
         numbers.dedup();
         Ok(numbers)
     }
@@ -215,13 +188,8 @@ impl CheckpointStore for SimCheckpoints {
     fn delete_chunks(&self, group: GroupId, generation: u64, most: u32) -> Result<u32, StoreFault> {
         let mut state = self.state.lock();
         let range = (group, generation, 0)..=(group, generation, u32::MAX);
-        let keys: Vec<_> = state
-            .now
-            .chunks
-            .range(range)
-            .take(most as usize)
-            .map(|(key, _)| *key)
-            .collect();
+        let keys: Vec<_> =
+            state.now.chunks.range(range).take(most as usize).map(|(key, _)| *key).collect();
         for key in &keys {
             state.change(Change::NoChunk(*key))?;
         }
@@ -233,13 +201,7 @@ impl CheckpointStore for SimCheckpoints {
     }
 
     fn used_bytes(&self) -> u64 {
-        self.state
-            .lock()
-            .now
-            .chunks
-            .values()
-            .map(|c| c.len() as u64)
-            .sum()
+        self.state.lock().now.chunks.values().map(|c| c.len() as u64).sum()
     }
 
     fn place(&self) -> String {

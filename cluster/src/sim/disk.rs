@@ -135,17 +135,11 @@ impl FileSystem for FaultyDisk {
 
     fn create<P: AsRef<Path>>(&self, path: P) -> Result<FaultyHandle> {
         self.check_write()?;
-        Ok(FaultyHandle {
-            real: Arc::new(DefaultFileSystem.create(path)?),
-            disk: self.clone(),
-        })
+        Ok(FaultyHandle { real: Arc::new(DefaultFileSystem.create(path)?), disk: self.clone() })
     }
 
     fn open<P: AsRef<Path>>(&self, path: P, perm: Permission) -> Result<FaultyHandle> {
-        Ok(FaultyHandle {
-            real: Arc::new(DefaultFileSystem.open(path, perm)?),
-            disk: self.clone(),
-        })
+        Ok(FaultyHandle { real: Arc::new(DefaultFileSystem.open(path, perm)?), disk: self.clone() })
     }
 
     fn delete<P: AsRef<Path>>(&self, path: P) -> Result<()> {
@@ -157,9 +151,7 @@ impl FileSystem for FaultyDisk {
     }
 
     fn new_reader(&self, handle: Arc<FaultyHandle>) -> Result<FaultyReader> {
-        Ok(FaultyReader {
-            real: DefaultFileSystem.new_reader(handle.real.clone())?,
-        })
+        Ok(FaultyReader { real: DefaultFileSystem.new_reader(handle.real.clone())? })
     }
 
     fn new_writer(&self, handle: Arc<FaultyHandle>) -> Result<FaultyWriter> {

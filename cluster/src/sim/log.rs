@@ -23,39 +23,23 @@ struct Disk {
 impl Disk {
     fn apply(&mut self, op: &Op) -> Result<(), StoreError> {
         match op {
-            Op::Append {
-                group,
-                first,
-                entries,
-            } => {
+            Op::Append { group, first, entries } => {
                 let data = self.groups.entry(*group).or_default();
-                let gap = data
-                    .entries
-                    .last_key_value()
-                    .is_some_and(|(last, _)| last + 1 < *first);
-                let compacted = data
-                    .entries
-                    .first_key_value()
-                    .is_some_and(|(start, _)| first < start);
+                let gap = data.entries.last_key_value().is_some_and(|(last, _)| last + 1 < *first);
+                let compacted =
+                    data.entries.first_key_value().is_some_and(|(start, _)| first < start);
                 if entries.is_empty() || gap || compacted {
                     let what = format!(
                         "an append of {} entries at {first} of {group} does not fit",
                         entries.len()
                     );
-                    return Err(StoreError {
-                        what,
-                        damaged: true,
-                    });
+                    return Err(StoreError { what, damaged: true });
                 }
                 data.entries.split_off(first);
                 data.entries.extend((*first..).zip(entries.iter().cloned()));
             }
             Op::Put { group, key, value } => {
-                self.groups
-                    .entry(*group)
-                    .or_default()
-                    .meta
-                    .insert(*key, value.clone());
+                self.groups.entry(*group).or_default().meta.insert(*key, value.clone());
             }
             Op::Delete { group, key } => {
                 self.groups.entry(*group).or_default().meta.remove(key);
@@ -107,14 +91,7 @@ impl State {
 
 /// Whether `op` is a step in deleting a replica.
 fn deletes_replica(op: &Op) -> bool {
-    matches!(
-        op,
-        Op::Clean { .. }
-            | Op::Put {
-                key: MetaKey::Forgetting,
-                ..
-            }
-    )
+    matches!(op, Op::Clean { .. } | Op::Put { key: MetaKey::Forgetting, .. })
 }
 
 /// A log on a simulated disk. To simulate a restart, drop its host, call [`SimLog::crash`] and open a new host on it.
@@ -130,13 +107,8 @@ impl SimLog {
 
     /// A log that remembers its writes, so that [`SimLog::lose_writes`] can undo them.
     pub fn damageable() -> Self {
-        let state = State {
-            journal: Some(Vec::new()),
-            ..State::default()
-        };
-        SimLog {
-            state: Mutex::new(state),
-        }
+        let state = State { journal: Some(Vec::new()), ..State::default() };
+        SimLog { state: Mutex::new(state) }
     }
 
     /// Undoes the latest `count` durable writes of a [damageable](SimLog::damageable) log that is not in
@@ -238,14 +210,7 @@ impl LogStore for SimLog {
     }
 
     fn meta(&self, group: GroupId, key: MetaKey) -> Option<Vec<u8>> {
-        self.state
-            .lock()
-            .now
-            .groups
-            .get(&group)?
-            .meta
-            .get(&key)
-            .cloned()
+        self.state.lock().now.groups.get(&group)?.meta.get(&key).cloned()
     }
 
     fn groups(&self) -> Vec<GroupId> {
@@ -262,13 +227,7 @@ impl LogStore for SimLog {
 
     fn used_bytes(&self) -> u64 {
         let state = self.state.lock();
-        state
-            .now
-            .groups
-            .values()
-            .flat_map(|g| g.entries.values())
-            .map(|e| e.len() as u64)
-            .sum()
+        state.now.groups.values().flat_map(|g| g.entries.values()).map(|e| e.len() as u64).sum()
     }
 
     fn place(&self) -> String {

@@ -61,9 +61,7 @@ async fn receive_all(
     }
     group.check_may_follow(vote)?;
     let replica = group.replica().clone();
-    let _one = replica
-        .try_receive()
-        .ok_or("another snapshot is being received")?;
+    let _one = replica.try_receive().ok_or("another snapshot is being received")?;
     let mine = group.vote();
     let higher = mine.partial_cmp(&vote) == Some(std::cmp::Ordering::Greater);
     if higher || replica.applied_log_id() >= Some(at) {
@@ -76,14 +74,10 @@ async fn receive_all(
         let asked = executor.blocking(move || replica.guard(|machine| Ok(machine.history_upto())));
         asked.await??
     };
-    let wanted = proto::SnapshotWanted {
-        history_upto: history.map(|at| format::position(&at.into())),
-    };
+    let wanted =
+        proto::SnapshotWanted { history_upto: history.map(|at| format::position(&at.into())) };
     let gone = |_| "the leader is gone".to_owned();
-    answers
-        .send(SnapshotAnswer::Wanted(wanted))
-        .await
-        .map_err(gone)?;
+    answers.send(SnapshotAnswer::Wanted(wanted)).await.map_err(gone)?;
     // This replica cannot own the group until its state is complete, so an election would only disrupt the leader.
     let _quiet = group.hold_back();
     let begun = replica.clone().begin_received().await;
@@ -97,27 +91,20 @@ async fn receive_all(
             SnapshotPart::History(piece) if !history_done => {
                 taken += piece.len() as u64;
                 let machine = machine.clone();
-                run(&executor, move || {
-                    guarded(&*machine, |m| m.take_history(&piece))
-                })
-                .await?;
+                run(&executor, move || guarded(&*machine, |m| m.take_history(&piece))).await?;
             }
             SnapshotPart::HistoryEnd(end) if !history_done => {
                 history_done = true;
                 if end.kept {
                     let machine = machine.clone();
-                    run(&executor, move || {
-                        guarded(&*machine, |m| m.history_taken(at.into()))
-                    })
-                    .await?;
+                    run(&executor, move || guarded(&*machine, |m| m.history_taken(at.into())))
+                        .await?;
                 }
             }
             SnapshotPart::Chunks(chunks) if history_done => {
                 taken += chunks.chunks.iter().map(|c| c.len() as u64).sum::<u64>();
                 received = run(&executor, move || {
-                    received
-                        .put(chunks.first, &chunks.chunks)
-                        .map_err(|e| e.to_string())?;
+                    received.put(chunks.first, &chunks.chunks).map_err(|e| e.to_string())?;
                     Ok(received)
                 })
                 .await?;
@@ -142,10 +129,7 @@ async fn receive_all(
                     _pin: Some(Arc::new(pin)),
                     own: true,
                 };
-                let snapshot = Snapshot {
-                    meta,
-                    snapshot: Box::new(handle),
-                };
+                let snapshot = Snapshot { meta, snapshot: Box::new(handle) };
                 tracing::info!(group = %group.id(), node = from, id = %begin.id, bytes = taken, "received a snapshot");
                 return group.install(vote, snapshot).await;
             }
@@ -156,10 +140,7 @@ async fn receive_all(
                 return Err("received chunks before the end of the history".to_owned());
             }
         }
-        answers
-            .send(SnapshotAnswer::TakenBytes(taken))
-            .await
-            .map_err(gone)?;
+        answers.send(SnapshotAnswer::TakenBytes(taken)).await.map_err(gone)?;
     }
 }
 

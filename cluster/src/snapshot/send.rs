@@ -41,9 +41,9 @@ impl PartStream {
                 ))
             }
             Some(Ok(SnapshotAnswer::Refused(refused))) => Some(Ended::Broken(refused.why)),
-            Some(Ok(SnapshotAnswer::Wanted(_))) => Some(Ended::Broken(
-                "it sent its initial response twice".to_owned(),
-            )),
+            Some(Ok(SnapshotAnswer::Wanted(_))) => {
+                Some(Ended::Broken("it sent its initial response twice".to_owned()))
+            }
             Some(Err(error)) => Some(Ended::Broken(error.to_string())),
             None => Some(Ended::Broken("the stream has ended".to_owned())),
         }
@@ -111,14 +111,8 @@ pub(crate) async fn send(
     within: Duration,
 ) -> Result<Vote, String> {
     let handle = *snapshot.snapshot;
-    let manifest = handle
-        .manifest
-        .clone()
-        .ok_or("there is no checkpoint to send yet")?;
-    let out = transport
-        .open_snapshot(target)
-        .await
-        .map_err(|e| e.to_string())?;
+    let manifest = handle.manifest.clone().ok_or("there is no checkpoint to send yet")?;
+    let out = transport.open_snapshot(target).await.map_err(|e| e.to_string())?;
     let mut stream = PartStream {
         out,
         within,
@@ -127,16 +121,7 @@ pub(crate) async fn send(
         bytes_per_second: pace.bytes_per_second,
     };
     tracing::info!(%group, node = target, id = %snapshot.meta.snapshot_id, "sending a snapshot");
-    match carry(
-        &mut stream,
-        group,
-        vote,
-        snapshot.meta.snapshot_id,
-        &handle,
-        &manifest,
-        pace,
-    )
-    .await
+    match carry(&mut stream, group, vote, snapshot.meta.snapshot_id, &handle, &manifest, pace).await
     {
         Ended::Installed(vote) => Ok(vote),
         Ended::Broken(why) => Err(why),
@@ -196,9 +181,7 @@ async fn send_history(
     let upto = manifest.log_id().map(Position::from);
     let mut kept = false;
     if let (Some(machine), Some(upto)) = (handle.machine.clone(), upto) {
-        let opened = pace
-            .executor
-            .blocking(move || machine.history_after(has, upto));
+        let opened = pace.executor.blocking(move || machine.history_after(has, upto));
         let opened = opened.await.map_err(broken)?.map_err(broken)?;
         kept = opened.is_some();
         let mut pieces = opened;
@@ -211,9 +194,7 @@ async fn send_history(
                 .map_err(broken)?;
             let Some(piece) = piece else { break };
             let bytes = piece.len();
-            stream
-                .send(SnapshotPart::History(piece.into()), bytes)
-                .await?;
+            stream.send(SnapshotPart::History(piece.into()), bytes).await?;
             pieces = Some(source);
         }
     }
@@ -254,10 +235,7 @@ async fn send_chunks(
                     bytes += chunk.len();
                     chunks.push(chunk.to_vec());
                     if bytes >= PART_BYTES {
-                        return Err(StoreFault {
-                            what: String::new(),
-                            damaged: false,
-                        });
+                        return Err(StoreFault { what: String::new(), damaged: false });
                     }
                     Ok(())
                 });
@@ -268,9 +246,7 @@ async fn send_chunks(
             });
             let (chunks, bytes) = read.await.map_err(broken)?.map_err(broken)?;
             if chunks.is_empty() {
-                return Err(broken(format!(
-                    "chunk {from} of generation {generation} is missing"
-                )));
+                return Err(broken(format!("chunk {from} of generation {generation} is missing")));
             }
             for chunk in &chunks {
                 crc = crc32c::crc32c_append(crc, chunk);
@@ -285,9 +261,6 @@ async fn send_chunks(
             number = number.saturating_add(count);
         }
     }
-    let end = proto::SnapshotEnd {
-        chunks: number,
-        crc,
-    };
+    let end = proto::SnapshotEnd { chunks: number, crc };
     stream.send(SnapshotPart::End(end), 0).await
 }

@@ -25,10 +25,7 @@ pub struct Admission {
 impl Admission {
     /// Creates an empty list for the process whose ID is `own`.
     pub fn of(own: u64) -> Admission {
-        Admission {
-            own,
-            ..Admission::default()
-        }
+        Admission { own, ..Admission::default() }
     }
 
     pub(super) fn own(&self) -> u64 {

@@ -34,13 +34,7 @@ struct Watcher {
 /// Watches the link to one peer until the transport stops.
 pub(super) async fn watch_link(shared: Arc<TransportShared>, to: NodeId, link: Arc<Link>) {
     let mut ended = shared.ended.subscribe();
-    let mut watcher = Watcher {
-        shared,
-        to,
-        link,
-        responses: 0,
-        turn: 0,
-    };
+    let mut watcher = Watcher { shared, to, link, responses: 0, turn: 0 };
     let watching = async {
         loop {
             tokio::time::sleep(CHECK_EVERY).await;
@@ -98,11 +92,7 @@ impl Watcher {
                 address: address.clone(),
                 ..TunnelPart::default()
             };
-            let route = Route {
-                via,
-                opening,
-                closed,
-            };
+            let route = Route { via, opening, closed };
             if dialer.can_connect(&address, Some(&route)).await {
                 // Blame the link only if the relay works both before and after a failed direct attempt. Otherwise the peer
                 // itself may just be starting, stopping or slow.
@@ -135,11 +125,7 @@ impl Watcher {
             if self.is_silent() && !dialer.can_connect(address, Some(route)).await {
                 break;
             }
-            successes = if dialer.can_connect(address, None).await {
-                successes + 1
-            } else {
-                0
-            };
+            successes = if dialer.can_connect(address, None).await { successes + 1 } else { 0 };
         }
         tracing::info!(node = self.to, via = route.via, "the detour has ended");
         self.set_route(address, None);

@@ -89,10 +89,7 @@ impl Dialer {
         let Ok(endpoint) = self.endpoint(address) else {
             return false;
         };
-        self.clone()
-            .open(endpoint.uri().clone(), route.cloned())
-            .await
-            .is_ok()
+        self.clone().open(endpoint.uri().clone(), route.cloned()).await.is_ok()
     }
 
     /// Returns a channel's connector. Each time it connects, it uses the current keys and route.
@@ -108,10 +105,7 @@ impl Dialer {
         let within = self.connect_within;
         let opened = tokio::time::timeout(within, async move {
             let falls_back = self.allows_plain && self.keys.is_some();
-            match self
-                .attempt(self.keys.as_deref(), &uri, route.clone())
-                .await
-            {
+            match self.attempt(self.keys.as_deref(), &uri, route.clone()).await {
                 // Don't fall back to plaintext: a refused connection says nothing about whether the peer uses TLS.
                 Err(error) if error.kind() == io::ErrorKind::ConnectionRefused => Err(error),
                 // Retry in plaintext. If that fails too, report the TLS error, which is more informative.
@@ -137,10 +131,7 @@ impl Dialer {
     ) -> io::Result<TokioIo<ProbedConnection>> {
         let (host, port) = (uri.host().unwrap_or_default(), uri.port_u16().unwrap_or(0));
         let wire = if let Some(route) = route {
-            let direct = Dialer {
-                routes: Arc::default(),
-                ..self.clone()
-            };
+            let direct = Dialer { routes: Arc::default(), ..self.clone() };
             Wire::Layered(Box::new(tunnel::open(direct, route).await?))
         } else {
             let stream = TcpStream::connect((host.trim_matches(['[', ']']), port)).await?;
@@ -160,10 +151,7 @@ impl Dialer {
     }
 
     fn endpoint(&self, address: &str) -> Result<Endpoint, AddressError> {
-        let none = |why: String| AddressError {
-            address: address.to_owned(),
-            why,
-        };
+        let none = |why: String| AddressError { address: address.to_owned(), why };
         let endpoint = Endpoint::from_shared(format!("http://{address}"));
         let endpoint = endpoint.map_err(|e| none(e.to_string()))?;
         let uri = endpoint.uri();

@@ -38,12 +38,7 @@ pub(super) struct Incoming {
 impl Incoming {
     pub(super) fn new(listener: TcpListener, shared: Arc<TransportShared>) -> Self {
         let keys = shared.dialer.keys().cloned();
-        Incoming {
-            listener,
-            shared,
-            keys,
-            greeted: FuturesUnordered::new(),
-        }
+        Incoming { listener, shared, keys, greeted: FuturesUnordered::new() }
     }
 }
 
@@ -113,10 +108,7 @@ async fn greet(
     };
     let why = match tokio::time::timeout(within, handshake).await {
         Ok(Ok(wire)) => {
-            return Some(CountedConnection {
-                wire,
-                _place: place,
-            });
+            return Some(CountedConnection { wire, _place: place });
         }
         Ok(Err(why)) => why,
         Err(_) => format!("no TLS handshake within {} ms", within.as_millis()),
@@ -152,9 +144,7 @@ impl ConnectionSlot {
             return None;
         }
         counts.incoming += 1;
-        Some(ConnectionSlot {
-            shared: shared.clone(),
-        })
+        Some(ConnectionSlot { shared: shared.clone() })
     }
 }
 

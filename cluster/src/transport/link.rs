@@ -88,10 +88,7 @@ impl Link {
                 queue_bytes: 0,
                 asked: BTreeMap::new(),
                 next: 1,
-                figures: PeerFigures {
-                    node: to,
-                    ..PeerFigures::default()
-                },
+                figures: PeerFigures { node: to, ..PeerFigures::default() },
             }),
             filled: Notify::new(),
             nudge: Notify::new(),
@@ -145,10 +142,7 @@ impl Link {
         }
         let mut inner = self.inner.lock();
         if let LinkState::Down(why) = &inner.state {
-            return Err(TransportError::Unreachable {
-                node: self.to,
-                why: why.clone(),
-            });
+            return Err(TransportError::Unreachable { node: self.to, why: why.clone() });
         }
         let full = if inner.queue.len() >= self.queue_frames {
             Some(("frames", inner.queue.len(), "queue_frames"))
@@ -159,30 +153,17 @@ impl Link {
         };
         if let Some((what, waiting, limit)) = full {
             inner.figures.refused_full += 1;
-            return Err(TransportError::Full {
-                node: self.to,
-                what,
-                waiting,
-                limit,
-            });
+            return Err(TransportError::Full { node: self.to, what, waiting, limit });
         }
         let number = inner.next;
         inner.next += 1;
         let (tx, rx) = oneshot::channel();
         inner.asked.insert(number, tx);
         inner.queue_bytes += bytes;
-        inner.queue.push_back(Waiting {
-            number,
-            group,
-            body,
-            bytes,
-        });
+        inner.queue.push_back(Waiting { number, group, body, bytes });
         drop(inner);
         self.filled.notify_one();
-        let question = PendingRequest {
-            link: self.clone(),
-            number,
-        };
+        let question = PendingRequest { link: self.clone(), number };
         Ok((question, rx))
     }
 
@@ -227,11 +208,7 @@ impl Link {
                 continue;
             }
             bytes += next.bytes;
-            frames.push(Frame {
-                number: next.number,
-                group: next.group.0,
-                body: Some(next.body),
-            });
+            frames.push(Frame { number: next.number, group: next.group.0, body: Some(next.body) });
         }
         if !frames.is_empty() {
             inner.figures.messages_sent += 1;
@@ -265,10 +242,8 @@ impl Link {
         let asked = std::mem::take(&mut inner.asked);
         drop(inner);
         for caller in asked.into_values() {
-            let sent = caller.send(Err(TransportError::Unreachable {
-                node: self.to,
-                why: why.to_owned(),
-            }));
+            let sent = caller
+                .send(Err(TransportError::Unreachable { node: self.to, why: why.to_owned() }));
             // The caller may have stopped waiting.
             drop(sent);
         }
@@ -359,10 +334,7 @@ async fn session(
     let open = async {
         let mut client = connect(cfg, dialer, address).await?;
         let (tx, rx) = mpsc::channel(MESSAGES_AHEAD);
-        let hello = PeerMessage {
-            hello: Some(cfg.greeting(link.to)),
-            frames: Vec::new(),
-        };
+        let hello = PeerMessage { hello: Some(cfg.greeting(link.to)), frames: Vec::new() };
         // There is room: the channel is new.
         drop(tx.try_send(hello));
         let mut answers = client
@@ -370,10 +342,8 @@ async fn session(
             .await
             .map_err(|e| format!("{address} refused: {}", reason(&e)))?
             .into_inner();
-        let first = answers
-            .message()
-            .await
-            .map_err(|e| format!("{address} refused: {}", reason(&e)))?;
+        let first =
+            answers.message().await.map_err(|e| format!("{address} refused: {}", reason(&e)))?;
         Greeting::check(first.and_then(|m| m.hello).as_ref(), cfg, Some(link.to))
             .map_err(|why| format!("{address}: {why}"))?;
         Ok::<_, String>((tx, answers))
@@ -403,10 +373,7 @@ async fn session(
                 tokio::task::yield_now().await;
                 continue;
             }
-            let message = PeerMessage {
-                hello: None,
-                frames,
-            };
+            let message = PeerMessage { hello: None, frames };
             if tx.send(message).await.is_err() {
                 return "the stream has ended".to_owned();
             }

@@ -103,9 +103,7 @@ impl Default for PeerConfig {
 impl PeerConfig {
     /// The maximum size of an encoded message.
     pub(super) fn limit_bytes(&self) -> usize {
-        self.message_bytes
-            .saturating_add(self.send_bytes)
-            .saturating_add(MESSAGE_OVERHEAD)
+        self.message_bytes.saturating_add(self.send_bytes).saturating_add(MESSAGE_OVERHEAD)
     }
 
     pub(super) fn greeting(&self, to: NodeId) -> Hello {
@@ -152,9 +150,7 @@ impl Greeting {
     ) -> Result<NodeId, GreetingError> {
         let from = Greeting::identify(hello, cfg, expected).map_err(GreetingError::Stranger)?;
         let is_admitted = hello.is_some_and(|hello| cfg.admission.admits(from, hello.start));
-        is_admitted
-            .then_some(from)
-            .ok_or(GreetingError::NotAdmitted)
+        is_admitted.then_some(from).ok_or(GreetingError::NotAdmitted)
     }
 
     fn identify(
@@ -361,8 +357,7 @@ impl PeerTransport {
             let mut ended = self.shared.ended.subscribe();
             let server = tonic::transport::Server::builder().add_routes(routes);
             let ended = async move { link::until(&mut ended).await };
-            self.runtime
-                .spawn(server.serve_with_incoming_shutdown(incoming, ended));
+            self.runtime.spawn(server.serve_with_incoming_shutdown(incoming, ended));
         }
     }
 
@@ -385,8 +380,7 @@ impl PeerTransport {
                     self.shared.ended.subscribe(),
                 ));
                 if self.shared.cfg.detours {
-                    self.runtime
-                        .spawn(detour::watch_link(self.shared.clone(), to, link.clone()));
+                    self.runtime.spawn(detour::watch_link(self.shared.clone(), to, link.clone()));
                 }
                 link
             })
@@ -438,10 +432,8 @@ impl Transport for PeerTransport {
             let (tell, answers) = mpsc::channel(SNAPSHOT_PARTS);
             let mut hello = Some(cfg.greeting(to));
             // The stream must end when `parts` is dropped, so that the receiver stops waiting.
-            let given = ReceiverStream::new(given).map(move |part| PartMessage {
-                hello: hello.take(),
-                part: Some(part),
-            });
+            let given = ReceiverStream::new(given)
+                .map(move |part| PartMessage { hello: hello.take(), part: Some(part) });
             let mut ended = ended;
             tokio::spawn(async move {
                 let listen = async {
@@ -489,13 +481,7 @@ impl Transport for PeerTransport {
     }
 
     fn figures(&self) -> TransportFigures {
-        let peers = self
-            .shared
-            .links
-            .lock()
-            .values()
-            .map(|l| l.figures())
-            .collect();
+        let peers = self.shared.links.lock().values().map(|l| l.figures()).collect();
         let counts = self.shared.counts.lock();
         TransportFigures {
             peers,
@@ -524,8 +510,5 @@ fn not_listening(what: String, why: std::io::Error) -> OpenError {
 }
 
 fn unreachable_by(node: NodeId, why: &str) -> TransportError {
-    TransportError::Unreachable {
-        node,
-        why: why.to_owned(),
-    }
+    TransportError::Unreachable { node, why: why.to_owned() }
 }

@@ -73,10 +73,7 @@ impl Reader {
                 path.display()
             )),
             Ok(found) => Ok(found),
-            Err(e) => Err(format!(
-                "the {what} {} is not valid PEM: {e}",
-                path.display()
-            )),
+            Err(e) => Err(format!("the {what} {} is not valid PEM: {e}", path.display())),
         }
     }
 
@@ -209,11 +206,7 @@ impl<T: Send + Sync + 'static> Reloading<T> {
     pub fn figures(&self) -> TlsFigures {
         let figures = self.figures.lock().clone();
         let current = self.current.read();
-        TlsFigures {
-            expires: current.1.expires,
-            ca_expires: current.1.ca_expires,
-            ..figures
-        }
+        TlsFigures { expires: current.1.expires, ca_expires: current.1.ca_expires, ..figures }
     }
 
     async fn watch(this: Weak<Self>, nudge: Arc<Notify>) {
@@ -223,10 +216,7 @@ impl<T: Send + Sync + 'static> Reloading<T> {
                 tokio::time::sleep(CHECK_AGAIN_AFTER).await;
             }
             let Some(this) = this.upgrade() else { return };
-            if tokio::task::spawn_blocking(move || this.reload())
-                .await
-                .is_err()
-            {
+            if tokio::task::spawn_blocking(move || this.reload()).await.is_err() {
                 return;
             }
         }

@@ -56,19 +56,12 @@ pub(super) async fn probe(mut wire: Wire) -> io::Result<ProbedConnection> {
             let mut words = vec![0; length];
             wire.read_exact(&mut words).await?;
             let words = words.get(GO_AWAY_NUMBERS..).unwrap_or_default();
-            let words = format!(
-                "the other side closed the connection: {}",
-                String::from_utf8_lossy(words)
-            );
+            let words =
+                format!("the other side closed the connection: {}", String::from_utf8_lossy(words));
             return Err(io::Error::new(io::ErrorKind::ConnectionRefused, words));
         }
     }
-    Ok(ProbedConnection {
-        wire,
-        unsaid: PREFACE.len(),
-        heard,
-        read: 0,
-    })
+    Ok(ProbedConnection { wire, unsaid: PREFACE.len(), heard, read: 0 })
 }
 
 impl AsyncRead for ProbedConnection {
@@ -78,11 +71,7 @@ impl AsyncRead for ProbedConnection {
         buf: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
         let this = &mut *self;
-        if let Some(heard) = this
-            .heard
-            .get(this.read..)
-            .filter(|heard| !heard.is_empty())
-        {
+        if let Some(heard) = this.heard.get(this.read..).filter(|heard| !heard.is_empty()) {
             let some = heard.len().min(buf.remaining());
             buf.put_slice(&heard[..some]);
             this.read += some;

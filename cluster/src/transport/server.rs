@@ -77,10 +77,9 @@ impl Server {
         match first.await {
             Ok(Ok(Some(message))) => Ok(message),
             Ok(Ok(None)) => Err(self.refuse("the stream ended without a greeting".to_owned())),
-            Ok(Err(status)) => Err(self.refuse(format!(
-                "the first message cannot be read: {}",
-                status.message()
-            ))),
+            Ok(Err(status)) => {
+                Err(self.refuse(format!("the first message cannot be read: {}", status.message())))
+            }
             Err(_) => Err(self.refuse(format!(
                 "no greeting within {} ms",
                 self.shared.cfg.connect_within.as_millis()
@@ -89,9 +88,7 @@ impl Server {
     }
 
     fn node(&self) -> Result<Arc<dyn Serve>, Status> {
-        self.node
-            .upgrade()
-            .ok_or_else(|| Status::unavailable("this node is stopping"))
+        self.node.upgrade().ok_or_else(|| Status::unavailable("this node is stopping"))
     }
 
     async fn carry_frames(
@@ -146,10 +143,7 @@ impl Server {
                 continue;
             }
             self.shared.counts.lock().answered += frames.len() as u64;
-            let message = PeerMessage {
-                hello: None,
-                frames,
-            };
+            let message = PeerMessage { hello: None, frames };
             if answers.send(Ok(message)).await.is_err() {
                 return;
             }
@@ -167,13 +161,7 @@ impl Server {
         let mut ended = self.shared.ended.subscribe();
         let (give, parts) = mpsc::channel(SNAPSHOT_PARTS);
         let (say, mut replies) = mpsc::channel(SNAPSHOT_PARTS);
-        let taking = node.take_snapshot(
-            from,
-            SnapshotIn {
-                parts,
-                answers: say,
-            },
-        );
+        let taking = node.take_snapshot(from, SnapshotIn { parts, answers: say });
         drop(node);
         let reading = async move {
             let mut next = Some(first);
@@ -190,10 +178,7 @@ impl Server {
         // Each future owns its channel end, so that nothing blocks on an unread channel after the sender disconnects.
         let saying = async move {
             while let Some(answer) = replies.recv().await {
-                let message = AnswerMessage {
-                    hello: hello.take(),
-                    answer: Some(answer),
-                };
+                let message = AnswerMessage { hello: hello.take(), answer: Some(answer) };
                 if answers.send(Ok(message)).await.is_err() {
                     break;
                 }
@@ -218,11 +203,7 @@ async fn answer(node: Arc<dyn Serve>, from: NodeId, frame: Frame) -> Frame {
             behind: false,
         }),
     };
-    Frame {
-        number: frame.number,
-        group: frame.group,
-        body: Some(body),
-    }
+    Frame { number: frame.number, group: frame.group, body: Some(body) }
 }
 
 #[tonic::async_trait]
@@ -238,10 +219,7 @@ impl Peers for Server {
         let from = Greeting::check(first.hello.as_ref(), &self.shared.cfg, None)
             .map_err(|error| self.refuse_greeting(error))?;
         let (tx, rx) = mpsc::channel(ANSWERS_AHEAD);
-        let hello = PeerMessage {
-            hello: Some(self.shared.cfg.greeting(from)),
-            frames: Vec::new(),
-        };
+        let hello = PeerMessage { hello: Some(self.shared.cfg.greeting(from)), frames: Vec::new() };
         // There is room: the channel is new.
         drop(tx.try_send(Ok(hello)));
         // The peer is evidently running, so retry the outgoing link to it without waiting for the backoff.
@@ -262,12 +240,7 @@ impl Peers for Server {
         let (cfg, mut stream) = (&self.shared.cfg, request.into_inner());
         let TunnelPart { hello, address, .. } = self.first(&mut stream).await?;
         Greeting::check(hello.as_ref(), cfg, None).map_err(|error| self.refuse_greeting(error))?;
-        let is_member = self
-            .shared
-            .book
-            .borrow()
-            .values()
-            .any(|known| *known == address);
+        let is_member = self.shared.book.borrow().values().any(|known| *known == address);
         if !is_member {
             return Err(Status::permission_denied(
                 "the destination is not a member's peer address",

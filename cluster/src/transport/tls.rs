@@ -43,9 +43,7 @@ pub(super) struct Keys {
 
 impl std::fmt::Debug for Keys {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("Keys")
-            .field("files", &self.files)
-            .finish_non_exhaustive()
+        f.debug_struct("Keys").field("files", &self.files).finish_non_exhaustive()
     }
 }
 
@@ -54,10 +52,7 @@ impl Keys {
     pub(super) fn open(files: &PeerTls) -> Result<Arc<Keys>, OpenError> {
         let watched = files.clone();
         let loaded = Reloading::open(move |reader| load(reader, &watched));
-        let loaded = loaded.map_err(|why| OpenError::Config {
-            name: "tls".to_owned(),
-            why,
-        })?;
+        let loaded = loaded.map_err(|why| OpenError::Config { name: "tls".to_owned(), why })?;
         let files = files.clone();
         Ok(Arc::new(Keys { files, loaded }))
     }
@@ -98,9 +93,7 @@ impl Keys {
 
 /// Describes a failed handshake for the operator.
 fn explained(error: &io::Error, files: &PeerTls) -> String {
-    let inner = error
-        .get_ref()
-        .and_then(|e| e.downcast_ref::<rustls::Error>());
+    let inner = error.get_ref().and_then(|e| e.downcast_ref::<rustls::Error>());
     match inner {
         Some(rustls::Error::InvalidMessage(_)) => {
             "the other side does not use TLS, but this node does".to_owned()
@@ -112,19 +105,13 @@ fn explained(error: &io::Error, files: &PeerTls) -> String {
             not_after,
             ..
         })) => {
-            format!(
-                "the other side's certificate expired on {}",
-                date(*not_after)
-            )
+            format!("the other side's certificate expired on {}", date(*not_after))
         }
         Some(rustls::Error::InvalidCertificate(CertificateError::NotValidYetContext {
             not_before,
             ..
         })) => {
-            format!(
-                "the other side's certificate is not valid before {}",
-                date(*not_before)
-            )
+            format!("the other side's certificate is not valid before {}", date(*not_before))
         }
         Some(rustls::Error::InvalidCertificate(why)) => format!(
             "the other side's certificate is not accepted: {why:?} (the trusted authorities are in {})",
@@ -157,12 +144,9 @@ fn load(reader: &mut Reader, files: &PeerTls) -> Result<Loaded, String> {
     // Both sides are Sojourn, so nothing older is needed.
     let versions = &[&rustls::version::TLS13];
     let verifier = WebPkiClientVerifier::builder_with_provider(roots.clone(), crypto.clone());
-    let verifier = verifier.build().map_err(|e| {
-        format!(
-            "the CA certificate {} cannot be used: {e}",
-            files.ca.display()
-        )
-    })?;
+    let verifier = verifier
+        .build()
+        .map_err(|e| format!("the CA certificate {} cannot be used: {e}", files.ca.display()))?;
     let mut server = ServerConfig::builder_with_provider(crypto.clone())
         .with_protocol_versions(versions)
         .map_err(unusable)?
@@ -177,15 +161,10 @@ fn load(reader: &mut Reader, files: &PeerTls) -> Result<Loaded, String> {
         .map_err(unusable)?;
     server.alpn_protocols = vec![b"h2".to_vec()];
     client.alpn_protocols = vec![b"h2".to_vec()];
-    Ok(Loaded {
-        server: Arc::new(server),
-        client: Arc::new(client),
-    })
+    Ok(Loaded { server: Arc::new(server), client: Arc::new(client) })
 }
 
 fn date(time: UnixTime) -> String {
     let time = jiff::Timestamp::from_second(time.as_secs().cast_signed());
-    time.unwrap_or(jiff::Timestamp::MAX)
-        .strftime("%Y-%m-%d, %H:%M UTC")
-        .to_string()
+    time.unwrap_or(jiff::Timestamp::MAX).strftime("%Y-%m-%d, %H:%M UTC").to_string()
 }

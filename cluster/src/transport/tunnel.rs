@@ -33,22 +33,13 @@ pub(super) struct Route {
 /// Opens a tunnel. `direct` must not use any routes itself.
 pub(super) fn open(direct: Dialer, route: Route) -> BoxFuture<'static, io::Result<DuplexStream>> {
     Box::pin(async move {
-        let Route {
-            via,
-            opening,
-            closed,
-        } = route;
+        let Route { via, opening, closed } = route;
         let channel = direct.connect(&via).await.map_err(io::Error::other)?;
         let (outgoing, parts) = mpsc::channel(PARTS_AHEAD);
         outgoing.try_send(opening).map_err(io::Error::other)?;
-        let opened = PeersClient::new(channel)
-            .tunnel(ReceiverStream::new(parts))
-            .await;
+        let opened = PeersClient::new(channel).tunnel(ReceiverStream::new(parts)).await;
         let incoming = opened.map_err(|status| {
-            io::Error::other(format!(
-                "the detour through {via} failed: {}",
-                reason(&status)
-            ))
+            io::Error::other(format!("the detour through {via} failed: {}", reason(&status)))
         })?;
         let (near, far) = tokio::io::duplex(PART_BYTES);
         tokio::spawn(copy(far, incoming.into_inner(), outgoing, closed));
@@ -85,10 +76,7 @@ async fn copy(
     let send = async {
         let mut buffer = BytesMut::with_capacity(PART_BYTES);
         while let Ok(1..) = reader.read_buf(&mut buffer).await {
-            let part = TunnelPart {
-                data: buffer.to_vec().into(),
-                ..TunnelPart::default()
-            };
+            let part = TunnelPart { data: buffer.to_vec().into(), ..TunnelPart::default() };
             buffer.clear();
             if outgoing.send(part).await.is_err() {
                 return;

@@ -54,11 +54,7 @@ impl Ledger {
     }
 
     pub fn with_history(history: Arc<Mutex<History>>) -> Arc<Self> {
-        Arc::new(Ledger {
-            history,
-            keep_history: AtomicBool::new(true),
-            ..Ledger::default()
-        })
+        Arc::new(Ledger { history, keep_history: AtomicBool::new(true), ..Ledger::default() })
     }
 
     pub fn get(&self, text: &str) -> Option<Line> {
@@ -79,12 +75,7 @@ fn encode(lines: &[(String, Line)]) -> Vec<u8> {
     for (text, line) in lines {
         out.extend((text.len() as u32).to_le_bytes());
         out.extend(text.as_bytes());
-        for n in [
-            line.times,
-            line.first.term,
-            line.first.node,
-            line.first.index,
-        ] {
+        for n in [line.times, line.first.term, line.first.node, line.first.index] {
             out.extend(n.to_le_bytes());
         }
     }
@@ -106,11 +97,7 @@ fn decode(mut bytes: &[u8]) -> Result<Vec<(String, Line)>, String> {
         for n in &mut n {
             *n = u64::from_le_bytes(take(&mut bytes, 8)?.try_into().expect("eight bytes"));
         }
-        let first = Position {
-            term: n[1],
-            node: n[2],
-            index: n[3],
-        };
+        let first = Position { term: n[1], node: n[2], index: n[3] };
         lines.push((text, Line { times: n[0], first }));
     }
     Ok(lines)
@@ -133,10 +120,8 @@ impl Cut for LedgerCut {
             self.gate.1.wait(&mut shut);
         }
         if let Some(history) = &self.history {
-            *history.lock() = History {
-                lines: self.whole.clone(),
-                manifest: Some(manifest.to_vec()),
-            };
+            *history.lock() =
+                History { lines: self.whole.clone(), manifest: Some(manifest.to_vec()) };
         }
         Ok(())
     }
@@ -166,27 +151,17 @@ pub struct Shared(pub Arc<Ledger>);
 impl Machine for Shared {
     fn apply(&self, at: Position, kind: EntryKind, body: &Bytes) -> Bytes {
         let ledger = &self.0;
-        assert!(matches!(
-            kind,
-            EntryKind::Decisions | EntryKind::CatalogAt | EntryKind::Verify
-        ));
+        assert!(matches!(kind, EntryKind::Decisions | EntryKind::CatalogAt | EntryKind::Verify));
         let text = String::from_utf8_lossy(body).into_owned();
         if ledger.panic_on.lock().as_deref() == Some(&text) {
             panic!("an impossible entry");
         }
         ledger.applied_entries.fetch_add(1, Ordering::Relaxed);
         let mut book = ledger.book.lock();
-        assert!(
-            book.applied < Some(at),
-            "applied {at} after {:?}",
-            book.applied
-        );
+        assert!(book.applied < Some(at), "applied {at} after {:?}", book.applied);
         book.applied = Some(at);
         book.waiting += text.len() as u64;
-        let line = book.lines.entry(text.clone()).or_insert(Line {
-            times: 0,
-            first: at,
-        });
+        let line = book.lines.entry(text.clone()).or_insert(Line { times: 0, first: at });
         line.times += 1;
         let times = line.times;
         book.changed.insert(text);
@@ -204,11 +179,7 @@ impl Machine for Shared {
             ledger.full_cuts.fetch_add(1, Ordering::Relaxed);
         }
         let mut book = ledger.book.lock();
-        assert!(
-            book.applied <= Some(at),
-            "a cut at {at} of a state at {:?}",
-            book.applied
-        );
+        assert!(book.applied <= Some(at), "a cut at {at} of a state at {:?}", book.applied);
         let changed = std::mem::take(&mut book.changed);
         let waiting = std::mem::take(&mut book.waiting);
         let lines: Vec<(String, Line)> = book
@@ -219,25 +190,14 @@ impl Machine for Shared {
             .collect();
         let whole = book.lines.clone();
         drop(book);
-        let history = ledger
-            .keep_history
-            .load(Ordering::Relaxed)
-            .then(|| ledger.history.clone());
+        let history = ledger.keep_history.load(Ordering::Relaxed).then(|| ledger.history.clone());
         let gate = ledger.gate.clone();
         let failed = Box::new(move || {
             let mut book = ledger.book.lock();
             book.changed.extend(changed);
             book.waiting += waiting;
         });
-        Box::new(LedgerCut {
-            lines,
-            given: 0,
-            whole,
-            history,
-            gate,
-            failed,
-            panic_in_done,
-        })
+        Box::new(LedgerCut { lines, given: 0, whole, history, gate, failed, panic_in_done })
     }
 
     fn waiting_bytes(&self) -> u64 {
@@ -263,10 +223,7 @@ impl Machine for Shared {
         let Some(manifest) = history.manifest else {
             return Ok(None);
         };
-        *self.0.book.lock() = LedgerState {
-            lines: history.lines,
-            ..LedgerState::default()
-        };
+        *self.0.book.lock() = LedgerState { lines: history.lines, ..LedgerState::default() };
         Ok(Some(Rebuilt { manifest }))
     }
 

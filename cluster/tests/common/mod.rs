@@ -41,20 +41,13 @@ pub async fn owned(group: &Group) {
 
 pub async fn say(group: &Group, text: &str) -> u64 {
     let body = Bytes::copy_from_slice(text.as_bytes());
-    let done = group
-        .propose(EntryKind::Decisions, body, soon())
-        .await
-        .expect("proposed and applied");
-    String::from_utf8_lossy(&done.reply)
-        .parse()
-        .expect("a count")
+    let done =
+        group.propose(EntryKind::Decisions, body, soon()).await.expect("proposed and applied");
+    String::from_utf8_lossy(&done.reply).parse().expect("a count")
 }
 
 pub fn config(dir: &Path) -> HostConfig {
-    HostConfig {
-        dir: dir.to_owned(),
-        ..HostConfig::default()
-    }
+    HostConfig { dir: dir.to_owned(), ..HostConfig::default() }
 }
 
 pub async fn open(dir: &Path) -> Host {
@@ -63,9 +56,7 @@ pub async fn open(dir: &Path) -> Host {
 
 /// Opens a group of which this node is the only voter.
 pub async fn join(host: &Host, id: GroupId, ledger: &Arc<Ledger>) -> Group {
-    host.open_group(id, machine(ledger), vec![1])
-        .await
-        .expect("the group opens")
+    host.open_group(id, machine(ledger), vec![1]).await.expect("the group opens")
 }
 
 /// Opens a single-voter group on a new ledger, and waits for ownership.
@@ -92,12 +83,7 @@ pub async fn own_shard(cfg: HostConfig) -> (Host, Group, Arc<Ledger>) {
 
 /// Writes a checkpoint and returns its position.
 pub async fn checkpoint(group: &Group) -> Position {
-    group
-        .checkpoint_now()
-        .await
-        .expect("done")
-        .expect("a checkpoint")
-        .expect("a position")
+    group.checkpoint_now().await.expect("done").expect("a checkpoint").expect("a position")
 }
 
 /// Waits for the host to fail.
@@ -111,10 +97,7 @@ pub async fn failure(host: &Host) -> Failure {
 pub async fn until(what: &str, mut holds: impl FnMut() -> bool) {
     let deadline = soon();
     while !holds() {
-        assert!(
-            Instant::now() < deadline,
-            "{what} did not come about in time"
-        );
+        assert!(Instant::now() < deadline, "{what} did not come about in time");
         tokio::time::sleep(Duration::from_millis(2)).await;
     }
 }

@@ -98,15 +98,9 @@ fn decode(mut bytes: &[u8]) -> Result<Vec<(Position, String)>, String> {
             *n = u64::from_le_bytes(head.try_into().map_err(|_| "not eight bytes")?);
             bytes = rest;
         }
-        let (line, rest) = bytes
-            .split_at_checked(n[3] as usize)
-            .ok_or("the piece ends early")?;
+        let (line, rest) = bytes.split_at_checked(n[3] as usize).ok_or("the piece ends early")?;
         bytes = rest;
-        let at = Position {
-            term: n[0],
-            node: n[1],
-            index: n[2],
-        };
+        let at = Position { term: n[0], node: n[1], index: n[2] };
         lines.push((at, String::from_utf8_lossy(line).into_owned()));
     }
     Ok(lines)
@@ -171,11 +165,7 @@ impl Machine for Keeper {
         if chronicle.upto < Some(upto) {
             return Err(format!("history ends at {:?}", chronicle.upto));
         }
-        let lines: Vec<_> = chronicle
-            .lines
-            .iter()
-            .filter(|(at, _)| Some(**at) > after)
-            .collect();
+        let lines: Vec<_> = chronicle.lines.iter().filter(|(at, _)| Some(**at) > after).collect();
         let mut pieces: Vec<Vec<u8>> = lines.chunks(50).map(encode).collect();
         pieces.reverse();
         Ok(Some(Box::new(Pieces(pieces))))
@@ -184,8 +174,7 @@ impl Machine for Keeper {
     fn take_history(&self, piece: &[u8]) -> Result<(), String> {
         let number = self.taken.fetch_add(1, Ordering::Relaxed);
         let refused =
-            self.refuse
-                .compare_exchange(number, u64::MAX, Ordering::Relaxed, Ordering::Relaxed);
+            self.refuse.compare_exchange(number, u64::MAX, Ordering::Relaxed, Ordering::Relaxed);
         if refused.is_ok() {
             return Err("the disk had a bad moment".to_owned());
         }

@@ -118,11 +118,7 @@ impl World {
     pub async fn restart(&mut self, id: NodeId) {
         let dir: PathBuf = self.dirs[&id].path().to_owned();
         let runtime = driver();
-        let mut cfg = HostConfig {
-            dir,
-            node: id,
-            ..HostConfig::default()
-        };
+        let mut cfg = HostConfig { dir, node: id, ..HostConfig::default() };
         (self.settings)(&mut cfg);
         let ledger = Ledger::new();
         let keeper = Keeper::new(machine(&ledger), self.chronicles[&id].clone());
@@ -133,18 +129,13 @@ impl World {
             book.push((*other, self.wires.between(id, *other).await.to_string()));
         }
         let given: Arc<dyn Machine> = keeper.clone();
-        let peers = PeerConfig {
-            tls: self.tls.clone(),
-            ..peer_config(id)
-        };
+        let peers = PeerConfig { tls: self.tls.clone(), ..peer_config(id) };
         let opened = runtime.spawn(async move {
             let transport = PeerTransport::bind(peers).await.expect("it listens");
             for (node, address) in book {
                 transport.set_address(node, Some(address));
             }
-            let host = Host::open_among(cfg, transport.clone())
-                .await
-                .expect("the host opens");
+            let host = Host::open_among(cfg, transport.clone()).await.expect("the host opens");
             let group = match part {
                 Part::Voter(voters) => host.open_group(SHARD, given, voters).await,
                 Part::Joins(rank) => host.join_group(SHARD, given, rank).await,
@@ -159,15 +150,8 @@ impl World {
             }
         }
         self.wires.moved(id, Some(transport.local_addr()));
-        let started = Node {
-            id,
-            runtime: Some(runtime),
-            host: Some(host),
-            transport,
-            group,
-            ledger,
-            keeper,
-        };
+        let started =
+            Node { id, runtime: Some(runtime), host: Some(host), transport, group, ledger, keeper };
         self.nodes.insert(id, started);
         for other in self.dirs.keys() {
             if let Some(node) = self.nodes.get(other) {
@@ -180,9 +164,7 @@ impl World {
     pub async fn kill(&mut self, id: NodeId) {
         let node = self.nodes.remove(&id).expect("it runs");
         self.wires.moved(id, None);
-        tokio::task::spawn_blocking(move || drop(node))
-            .await
-            .expect("it ends");
+        tokio::task::spawn_blocking(move || drop(node)).await.expect("it ends");
     }
 
     /// The data folder of a node.
@@ -203,9 +185,7 @@ impl World {
         let found = Mutex::new(None);
         until("an owner", || {
             let owners = self.nodes.values().filter(|n| among(n.id));
-            let best = owners
-                .filter_map(|n| term(n).map(|term| (term, n.id)))
-                .max();
+            let best = owners.filter_map(|n| term(n).map(|term| (term, n.id))).max();
             *found.lock() = best.map(|(_, id)| id);
             best.is_some()
         })
@@ -233,16 +213,9 @@ impl World {
     pub async fn agree(&self) {
         let seen = Mutex::new(String::new());
         let same = || {
-            let at: Vec<Option<Position>> = self
-                .nodes
-                .values()
-                .map(|n| *n.group.applied().borrow())
-                .collect();
-            let last = self
-                .nodes
-                .values()
-                .map(|n| n.group.figures().last_index)
-                .max();
+            let at: Vec<Option<Position>> =
+                self.nodes.values().map(|n| *n.group.applied().borrow()).collect();
+            let last = self.nodes.values().map(|n| n.group.figures().last_index).max();
             *seen.lock() = format!("{at:?}, {last:?}");
             at.windows(2).all(|pair| pair[0] == pair[1])
                 && last.flatten() == at.first().copied().flatten().map(|p| p.index)
@@ -253,10 +226,7 @@ impl World {
             tokio::time::sleep(std::time::Duration::from_millis(5)).await;
         }
         let hashes: Vec<u128> = self.nodes.values().map(|n| n.keeper.hash()).collect();
-        assert!(
-            hashes.windows(2).all(|pair| pair[0] == pair[1]),
-            "the states differ"
-        );
+        assert!(hashes.windows(2).all(|pair| pair[0] == pair[1]), "the states differ");
         let lines = self.nodes.values().map(|n| n.ledger.lines());
         let lines: Vec<_> = lines.collect();
         assert!(lines.windows(2).all(|pair| pair[0] == pair[1]));
@@ -266,9 +236,7 @@ impl World {
 impl Node {
     pub async fn try_say(&self, text: &str, deadline: Instant) -> Result<Proposed, ProposeError> {
         let body = Bytes::copy_from_slice(text.as_bytes());
-        self.group
-            .propose(EntryKind::Decisions, body, deadline)
-            .await
+        self.group.propose(EntryKind::Decisions, body, deadline).await
     }
 
     pub fn owns(&self) -> bool {
@@ -279,10 +247,7 @@ impl Node {
     pub async fn checkpoint_and_purge(&self) -> Position {
         let at = crate::common::checkpoint(&self.group).await;
         let group = self.group.clone();
-        until("the log is purged", move || {
-            group.figures().first_index > Some(at.index)
-        })
-        .await;
+        until("the log is purged", move || group.figures().first_index > Some(at.index)).await;
         at
     }
 }

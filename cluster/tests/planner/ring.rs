@@ -29,11 +29,8 @@ fn released_changes() -> Vec<(Layout, Vec<PlanNode>, Layout)> {
         for active in memberships() {
             let id = |digit: char| DIGITS.find(digit).unwrap() as NodeId + 1;
             let words = lines.next().unwrap().split(' ');
-            let after = Layout::new(
-                1,
-                words.map(|word| word.chars().map(id).collect()).collect(),
-            )
-            .unwrap();
+            let after =
+                Layout::new(1, words.map(|word| word.chars().map(id).collect()).collect()).unwrap();
             let all = (1..=64).map(|id| {
                 let standing = match active.contains(&id) {
                     true => Standing::Active,
@@ -51,18 +48,12 @@ fn released_changes() -> Vec<(Layout, Vec<PlanNode>, Layout)> {
 /// For replicas and for owners: how many moved, and the gap between the fullest node and the emptiest.
 fn costs(before: &Layout, nodes: &[PlanNode], after: &Layout) -> [[usize; 2]; 2] {
     let copied = |shard| {
-        after
-            .voters(shard)
-            .iter()
-            .filter(move |voter| !before.voters(shard).contains(voter))
+        after.voters(shard).iter().filter(move |voter| !before.voters(shard).contains(voter))
     };
     let transferred = shards(after).filter(|shard| before.owner(*shard) != after.owner(*shard));
     let [held, owned] =
         loads(after, nodes).map(|load| load.values().max().unwrap() - load.values().min().unwrap());
-    [
-        [shards(after).flat_map(copied).count(), held],
-        [transferred.count(), owned],
-    ]
+    [[shards(after).flat_map(copied).count(), held], [transferred.count(), owned]]
 }
 
 #[test]
@@ -77,17 +68,8 @@ fn balance_and_movement_are_no_worse_than_in_0_3_0() {
     let (mut owners, mut released_owners) = ([0; 2], [0; 2]);
     for (n, (before, nodes, released)) in released_changes().iter().enumerate() {
         let plan = planned(before, nodes);
-        check(
-            before,
-            nodes,
-            &plan,
-            nodes.iter().all(|node| node.zone == "a"),
-        )
-        .unwrap();
-        let (now, then) = (
-            costs(before, nodes, &plan.target),
-            costs(before, nodes, released),
-        );
+        check(before, nodes, &plan, nodes.iter().all(|node| node.zone == "a")).unwrap();
+        let (now, then) = (costs(before, nodes, &plan.target), costs(before, nodes, released));
         for measure in 0..2 {
             assert!(
                 now[0][measure] <= then[0][measure],
@@ -106,22 +88,15 @@ fn balance_and_movement_are_no_worse_than_in_0_3_0() {
 }
 
 fn ring(nodes: &[PlanNode]) -> Ring {
-    let on_ring = |node: &PlanNode| RingNode {
-        id: node.id,
-        zone: node.zone.clone(),
-    };
-    Ring::new(
-        &nodes.iter().map(on_ring).collect::<Vec<_>>(),
-        VIRTUAL_NODES,
-    )
+    let on_ring = |node: &PlanNode| RingNode { id: node.id, zone: node.zone.clone() };
+    Ring::new(&nodes.iter().map(on_ring).collect::<Vec<_>>(), VIRTUAL_NODES)
 }
 
 #[test]
 fn a_shard_goes_to_the_first_node_of_each_zone_in_ring_order() {
     for count in 3..=64 {
-        let mut all: Vec<_> = (1..=count)
-            .map(|id| node(id, &format!("z{}", id % 3), Standing::Active))
-            .collect();
+        let mut all: Vec<_> =
+            (1..=count).map(|id| node(id, &format!("z{}", id % 3), Standing::Active)).collect();
         let (ring, before) = (ring(&all), Layout::alone(1, 99).unwrap());
         all.push(node(99, "z0", Standing::Draining));
         let shard = sojourn_cluster::ShardId(0);
@@ -143,9 +118,7 @@ fn a_node_is_skipped_only_when_it_has_its_share() {
         // Nodes fill up only near the end, so most shards should get their first three nodes on the ring. A planner that
         // ignored the ring would match at most one shard in four.
         let on_first_three = shards(&layout).filter(|shard| {
-            ring.order(*shard)[..3]
-                .iter()
-                .all(|node| layout.voters(*shard).contains(node))
+            ring.order(*shard)[..3].iter().all(|node| layout.voters(*shard).contains(node))
         });
         let matches = on_first_three.count();
         assert!(matches > 256 * 2 / 3, "{matches} with {count} nodes");

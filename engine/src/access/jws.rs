@@ -79,9 +79,7 @@ impl<'a> Jwt<'a> {
     pub fn check_start(&self, claim: &str, now: f64, skew: f64) -> Result<(), String> {
         let wait = self.time(claim)? - now;
         if wait > skew {
-            return Err(format!(
-                "it is not valid for another {wait:.0} s; {CLOCK_HINT}"
-            ));
+            return Err(format!("it is not valid for another {wait:.0} s; {CLOCK_HINT}"));
         }
         Ok(())
     }

@@ -15,9 +15,7 @@ pub fn read(text: &str) -> (Vec<Pem>, Vec<&str>) {
         let body = parts.next().unwrap_or_default();
         // Join the lines, because the PEM parser would treat everything before a blank line as headers.
         let line = body.replace("\\n", " ").replace('\n', " ");
-        match pem::parse(format!(
-            "{BEGIN}{label}{DASHES}{line}{DASHES}END {label}{DASHES}"
-        )) {
+        match pem::parse(format!("{BEGIN}{label}{DASHES}{line}{DASHES}END {label}{DASHES}")) {
             Ok(block) => blocks.push(block),
             Err(_) => rest.push(body),
         }

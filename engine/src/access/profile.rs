@@ -16,17 +16,12 @@ pub struct BuiltIn {
     pub permissions: Permissions,
 }
 
-pub(super) const ADMIN: Permissions = Permissions::ALL
-    .without(Permissions::CLUSTER)
-    .without(Permissions::of(&[P::WorkspaceDelete]));
+pub(super) const ADMIN: Permissions =
+    Permissions::ALL.without(Permissions::CLUSTER).without(Permissions::of(&[P::WorkspaceDelete]));
 
 /// The built-in profiles: five for people, then five for programs.
 pub const BUILT_IN: &[BuiltIn] = &[
-    BuiltIn {
-        name: SUPER_ADMIN,
-        description: "Can do everything",
-        permissions: Permissions::ALL,
-    },
+    BuiltIn { name: SUPER_ADMIN, description: "Can do everything", permissions: Permissions::ALL },
     BuiltIn {
         name: "admin",
         description: "Can do everything in a workspace except delete it",

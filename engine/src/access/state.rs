@@ -56,9 +56,7 @@ pub enum Rejection {
 /// When a credential expires: at its fixed expiry or after its idle timeout, whichever comes first.
 pub fn expiry(credential: &Credential) -> Option<i64> {
     let used = credential.last_used_at.unwrap_or(credential.created_at);
-    let idle = credential
-        .idle_timeout
-        .map(|idle| used.saturating_add(idle));
+    let idle = credential.idle_timeout.map(|idle| used.saturating_add(idle));
     credential.expires_at.into_iter().chain(idle).min()
 }
 
@@ -116,8 +114,7 @@ impl AccessState {
 
     /// The credentials of one principal.
     pub fn credentials_of(&self, principal: u64) -> impl Iterator<Item = &Arc<Credential>> {
-        self.credentials()
-            .filter(move |credential| credential.principal == principal)
+        self.credentials().filter(move |credential| credential.principal == principal)
     }
 
     /// Finds the credential of a token of any kind.
@@ -150,9 +147,7 @@ impl AccessState {
     /// workspace or of `*`.
     pub fn profile(&self, workspace: &str, name: &str) -> Option<Permissions> {
         let custom = |place: &str| Some(self.profiles.get(place)?.get(name)?.0);
-        built_in(name)
-            .or_else(|| custom(workspace))
-            .or_else(|| custom(EVERYWHERE))
+        built_in(name).or_else(|| custom(workspace)).or_else(|| custom(EVERYWHERE))
     }
 
     /// The permissions that a grant gives within its scope.
@@ -201,10 +196,7 @@ impl AccessState {
             };
             !principal.disabled
                 && principal.grants.iter().any(is_super)
-                && principal
-                    .person
-                    .as_ref()
-                    .is_none_or(|p| p.last_login_at > 0)
+                && principal.person.as_ref().is_none_or(|p| p.last_login_at > 0)
                 && principal.account.as_ref().is_none_or(|account| {
                     !account.certificate_names.is_empty()
                         || self.credentials_of(principal.id).any(is_usable)
@@ -255,8 +247,7 @@ impl AccessState {
             self.principals.insert(principal.id, Arc::new(principal));
         }
         for credential in change.put_credentials {
-            self.credentials
-                .insert(credential.id.clone(), Arc::new(credential));
+            self.credentials.insert(credential.id.clone(), Arc::new(credential));
         }
         for profile in change.put_profiles {
             let permissions = Permissions::from_names(&profile.permissions);

@@ -81,11 +81,7 @@ impl Attempt {
     /// resubmitted without repeating the action.
     pub(super) fn keep(&self, result: AttemptResult) {
         if let Some(shard) = &self.shard {
-            let known = KnownResult {
-                execution: self.execution(),
-                attempt: self.attempt,
-                result,
-            };
+            let known = KnownResult { execution: self.execution(), attempt: self.attempt, result };
             shard.outlet.keep(self.action_id(), known);
         }
     }
@@ -136,23 +132,15 @@ impl Attempt {
         read: impl FnOnce(&compiled::Action, &Customer) -> T,
     ) -> Option<T> {
         let (known, view) = (self.snapshot()?, self.shard.as_ref()?.view());
-        let owed = known
-            .execution
-            .owed
-            .iter()
-            .find(|owed| owed.number == self.number)?;
+        let owed = known.execution.owed.iter().find(|owed| owed.number == self.number)?;
         let version = known.execution.version_of(&owed.action);
         let workspace = view.workspace(&self.customer.workspace)?;
         let compiled = Catalog::version(workspace, &self.key.journey, version)?;
-        Some(read(
-            action_at(&compiled, &owed.action.place)?,
-            &known.customer,
-        ))
+        Some(read(action_at(&compiled, &owed.action.place)?, &known.customer))
     }
 
     pub fn execution(&self) -> ExecutionId {
-        self.customer
-            .execution_id(&self.key, self.origin.as_deref())
+        self.customer.execution_id(&self.key, self.origin.as_deref())
     }
 
     /// The idempotency key, which is the same for every automatic attempt. It consists of the execution, the number of the
@@ -293,10 +281,7 @@ impl ActionRunner for ActionContext {
     }
 
     fn staff_refusal(&self, workspace: &str, to: &str) -> Option<String> {
-        self.endpoints
-            .catalog_state()
-            .check_staff(workspace, to)
-            .err()
+        self.endpoints.catalog_state().check_staff(workspace, to).err()
     }
 
     fn turns(&self) -> Option<Arc<Semaphore>> {
@@ -328,10 +313,7 @@ async fn run(context: &ActionContext, attempt: &Attempt, ticket: Option<Ticket>)
     {
         *detail = format!("{detail}{READDRESSED}{}", sent.action.to);
     }
-    if !matches!(
-        result,
-        AttemptResult::Done { .. } | AttemptResult::Completed { .. }
-    ) {
+    if !matches!(result, AttemptResult::Done { .. } | AttemptResult::Completed { .. }) {
         gate::release(context, attempt);
     }
     result
@@ -355,9 +337,9 @@ async fn act(context: &ActionContext, attempt: &Attempt, ticket: Option<Ticket>)
         ActionKind::Email => email::run(context, attempt, || context.relays.real()).await,
         ActionKind::Signal => signal::run(context, attempt).await,
         // Workers and people carry these out; see `ActionKind::is_work`.
-        ActionKind::Task | ActionKind::Call => AttemptResult::Skipped {
-            reason: "not connected".into(),
-        },
+        ActionKind::Task | ActionKind::Call => {
+            AttemptResult::Skipped { reason: "not connected".into() }
+        }
     }
 }
 
@@ -382,10 +364,7 @@ pub fn retry_after(
     if backoff.is_last(in_row) {
         return AttemptResult::Failed { error };
     }
-    AttemptResult::Retry {
-        error,
-        next: after(pause),
-    }
+    AttemptResult::Retry { error, next: after(pause) }
 }
 
 /// Defers an action whose receiver reports that it is unavailable, without using up an attempt. `away` is the length of the
@@ -398,10 +377,7 @@ pub(super) fn defer(
     away: Duration,
 ) -> AttemptResult {
     let pause = backoff.pause(attempt.in_row, away);
-    AttemptResult::Deferred {
-        error,
-        next: after(pause.max(rest)),
-    }
+    AttemptResult::Deferred { error, next: after(pause.max(rest)) }
 }
 
 fn after(pause: Duration) -> Time {

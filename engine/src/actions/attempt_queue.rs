@@ -22,11 +22,7 @@ pub type QueueKey = (Priority, Arc<str>, String);
 
 pub fn queue_of(who: &CustomerKey, action: &Action, priority: Priority) -> QueueKey {
     // For kinds without an endpoint, such as email, `to` is a recipient. Leave it out so that all recipients share one queue.
-    let to = if action.kind.has_endpoint() {
-        action.to.as_str()
-    } else {
-        ""
-    };
+    let to = if action.kind.has_endpoint() { action.to.as_str() } else { "" };
     let endpoint = format!("{} {to}", action.kind);
     (priority, who.workspace.clone(), endpoint)
 }
@@ -152,16 +148,8 @@ mod tests {
         let key = Identifier::new("id", &format!("c{hash}")).expect("an identifier");
         Attempt {
             priority: Priority::Normal,
-            customer: CustomerKey {
-                hash,
-                workspace: "default".into(),
-                key,
-            },
-            key: ExecutionKey {
-                journey: "j".into(),
-                instance: None,
-                run: 1,
-            },
+            customer: CustomerKey { hash, workspace: "default".into(), key },
+            key: ExecutionKey { journey: "j".into(), instance: None, run: 1 },
             origin: None,
             number: 1,
             id: 1,

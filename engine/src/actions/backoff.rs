@@ -32,12 +32,7 @@ pub struct Backoff {
 
 impl Backoff {
     pub fn new(attempts: u32, first_ms: u32, max_ms: u32) -> Backoff {
-        Backoff {
-            first_ms: first_ms.into(),
-            max_ms: max_ms.into(),
-            attempts,
-            lasts: false,
-        }
+        Backoff { first_ms: first_ms.into(), max_ms: max_ms.into(), attempts, lasts: false }
     }
 
     /// An endpoint's policy. Without a configured number of attempts, retries continue for three days.
@@ -48,10 +43,7 @@ impl Backoff {
             return Backoff::new(endpoint.attempts, first, max);
         }
         let max = or(endpoint.backoff_max_ms, MAX_MS);
-        let mut backoff = Backoff {
-            lasts: true,
-            ..Backoff::new(1, first, max)
-        };
+        let mut backoff = Backoff { lasts: true, ..Backoff::new(1, first, max) };
         let mut shortest = Duration::ZERO;
         while shortest < LASTS {
             shortest += backoff.longest(backoff.attempts) * 3 / 4;
@@ -69,11 +61,7 @@ impl Backoff {
         let factor = 1u64.checked_shl(n.saturating_sub(1)).unwrap_or(u64::MAX);
         let millis = self.first_ms.saturating_mul(factor).min(self.max_ms);
         let pause = Duration::from_millis(millis.max(1));
-        if self.lasts && n > QUICKLY {
-            pause.max(SLOWLY)
-        } else {
-            pause
-        }
+        if self.lasts && n > QUICKLY { pause.max(SLOWLY) } else { pause }
     }
 
     /// The delay after the `n`th attempt, counted from 1. `away` is the length of the outage so far, which raises the delay
@@ -123,10 +111,7 @@ mod tests {
 
     #[test]
     fn a_configured_number_of_attempts_is_respected() {
-        let backoff = Backoff::of(&v1::Endpoint {
-            attempts: 8,
-            ..v1::Endpoint::default()
-        });
+        let backoff = Backoff::of(&v1::Endpoint { attempts: 8, ..v1::Endpoint::default() });
         assert_eq!(backoff, Backoff::new(8, 1_000, 600_000));
         assert!(!backoff.is_last(7) && backoff.is_last(8));
     }
@@ -138,10 +123,7 @@ mod tests {
             let longest = Duration::from_millis(millis);
             for _ in 0..50 {
                 let pause = backoff.pause(n, Duration::ZERO);
-                assert!(
-                    pause <= longest && pause >= longest * 3 / 4,
-                    "{n}: {pause:?}"
-                );
+                assert!(pause <= longest && pause >= longest * 3 / 4, "{n}: {pause:?}");
             }
         }
         // If attempts are not counted, the delay grows with the outage.

@@ -87,8 +87,7 @@ impl Breaker {
 
     /// How long the endpoint has been failing continuously.
     pub fn away(&self, now: Instant) -> Duration {
-        self.since
-            .map_or(Duration::ZERO, |since| now.saturating_duration_since(since))
+        self.since.map_or(Duration::ZERO, |since| now.saturating_duration_since(since))
     }
 
     /// Whether an attempt may begin.
@@ -141,9 +140,9 @@ impl Breaker {
                     BreakerState::Closed if asked || enough(&self.webhooks) => {
                         BreakerState::Open { until }
                     }
-                    BreakerState::Open { until: before } if asked => BreakerState::Open {
-                        until: before.max(until),
-                    },
+                    BreakerState::Open { until: before } if asked => {
+                        BreakerState::Open { until: before.max(until) }
+                    }
                     other => other,
                 };
             }
@@ -220,10 +219,7 @@ mod tests {
 
     /// The endpoint asked for a pause of `seconds`.
     fn resting(seconds: u64) -> EndpointHealth {
-        EndpointHealth::Failing {
-            error: "refused".into(),
-            rest: Duration::from_secs(seconds),
-        }
+        EndpointHealth::Failing { error: "refused".into(), rest: Duration::from_secs(seconds) }
     }
 
     #[test]
@@ -233,11 +229,7 @@ mod tests {
         for _ in 0..2 {
             breaker.ended(another(false), failing(), 3, PAUSE, start);
         }
-        assert_eq!(
-            breaker.may(start),
-            BreakerDecision::Now,
-            "two are not three"
-        );
+        assert_eq!(breaker.may(start), BreakerDecision::Now, "two are not three");
         breaker.ended(another(false), EndpointHealth::Declined, 3, PAUSE, start);
         assert_eq!(breaker.failures(), 0, "one that answers lives");
         for _ in 0..3 {
@@ -252,27 +244,16 @@ mod tests {
 
         assert_eq!(breaker.may(until), BreakerDecision::Now);
         assert!(breaker.begin(), "the first is the trial");
-        assert_eq!(
-            breaker.may(until),
-            BreakerDecision::Wait,
-            "and it is the only one"
-        );
+        assert_eq!(breaker.may(until), BreakerDecision::Wait, "and it is the only one");
         breaker.ended(another(false), failing(), 3, PAUSE, until);
-        assert_eq!(
-            breaker.state(),
-            BreakerState::HalfOpen,
-            "only the trial decides"
-        );
+        assert_eq!(breaker.state(), BreakerState::HalfOpen, "only the trial decides");
         breaker.ended(another(true), failing(), 3, PAUSE, until);
         assert_eq!(breaker.may(until), BreakerDecision::At(until + PAUSE));
 
         let later = until + PAUSE;
         assert!(breaker.begin());
         breaker.ended(another(true), EndpointHealth::Done, 3, PAUSE, later);
-        assert_eq!(
-            (breaker.may(later), breaker.failures()),
-            (BreakerDecision::Now, 0)
-        );
+        assert_eq!((breaker.may(later), breaker.failures()), (BreakerDecision::Now, 0));
         assert!(!breaker.begin());
     }
 
@@ -283,10 +264,7 @@ mod tests {
         for _ in 0..50 {
             breaker.ended((false, 7), failing(), 3, PAUSE, start);
         }
-        assert_eq!(
-            (breaker.may(start), breaker.failures()),
-            (BreakerDecision::Now, 50)
-        );
+        assert_eq!((breaker.may(start), breaker.failures()), (BreakerDecision::Now, 50));
         breaker.ended((false, 8), failing(), 3, PAUSE, start);
         breaker.ended((false, 9), failing(), 3, PAUSE, start);
         assert_eq!(breaker.may(start), BreakerDecision::At(start + PAUSE));
@@ -298,11 +276,7 @@ mod tests {
         let after = |seconds| start + Duration::from_secs(seconds);
         let mut breaker = Breaker::default();
         breaker.ended(another(false), resting(300), 3, PAUSE, start);
-        assert_eq!(
-            breaker.may(start),
-            BreakerDecision::At(after(300)),
-            "the first counts"
-        );
+        assert_eq!(breaker.may(start), BreakerDecision::At(after(300)), "the first counts");
         // Among concurrent attempts, the longest requested pause wins.
         breaker.ended(another(false), resting(10), 3, PAUSE, start);
         assert_eq!(breaker.may(start), BreakerDecision::At(after(300)));
@@ -322,20 +296,11 @@ mod tests {
         let start = Instant::now();
         let mut breaker = Breaker::default();
         let error = "410 Gone".to_owned();
-        breaker.ended(
-            another(false),
-            EndpointHealth::Gone { error },
-            3,
-            PAUSE,
-            start,
-        );
+        breaker.ended(another(false), EndpointHealth::Gone { error }, 3, PAUSE, start);
         breaker.ended(another(false), EndpointHealth::Done, 3, PAUSE, start);
         breaker.ended(another(false), resting(1), 3, PAUSE, start);
         assert_eq!(breaker.may(start + PAUSE * 1_000), BreakerDecision::Wait);
-        assert_eq!(
-            (breaker.state(), breaker.error()),
-            (BreakerState::Disabled, "410 Gone")
-        );
+        assert_eq!((breaker.state(), breaker.error()), (BreakerState::Disabled, "410 Gone"));
     }
 
     #[test]
@@ -386,10 +351,7 @@ mod tests {
             assert_eq!(bucket.may(2.0, start), BreakerDecision::Now);
             bucket.take(2.0, start);
         }
-        assert_eq!(
-            bucket.may(2.0, start),
-            BreakerDecision::At(start + Duration::from_millis(500))
-        );
+        assert_eq!(bucket.may(2.0, start), BreakerDecision::At(start + Duration::from_millis(500)));
         let later = start + Duration::from_secs(3_600);
         for _ in 0..2 {
             assert_eq!(bucket.may(2.0, later), BreakerDecision::Now);

@@ -50,12 +50,7 @@ pub struct Contacts {
 
 fn message_id(attempt: &Attempt) -> u64 {
     let key = &attempt.key;
-    send_log::message_id(
-        &key.journey,
-        key.instance.as_deref(),
-        key.run,
-        attempt.number,
-    )
+    send_log::message_id(&key.journey, key.instance.as_deref(), key.run, attempt.number)
 }
 
 impl Contacts {
@@ -77,8 +72,7 @@ impl Contacts {
 
     /// Whether the workspace's policy names an endpoint or call as a way to contact customers.
     pub fn is_channel(&self, context: &ActionContext, workspace: &str, name: &str) -> bool {
-        self.policy(context, workspace)
-            .is_some_and(|policy| policy.concerns(name))
+        self.policy(context, workspace).is_some_and(|policy| policy.concerns(name))
     }
 
     /// The customer's earlier messages that can count towards a cap on this attempt's message.
@@ -103,10 +97,7 @@ impl Contacts {
         }
         let who = attempt.customer.clone();
         let executor = shard.env.executor.clone();
-        match executor
-            .blocking(move || sent_since(&shard, &who, since))
-            .await
-        {
+        match executor.blocking(move || sent_since(&shard, &who, since)).await {
             Ok(sent) => {
                 sent.map_err(|error| format!("the customer's history cannot be read: {error}"))
             }
@@ -128,24 +119,14 @@ impl Contacts {
         };
         let who = CustomerKey::new(&record.workspace, record.customer.key.clone());
         let reserved = self.reservations.lock().by_customer.get(&who).cloned();
-        let logged = record
-            .sends
-            .as_ref()
-            .and_then(|log| send_log::recent(log, &needed));
+        let logged = record.sends.as_ref().and_then(|log| send_log::recent(log, &needed));
         let mut sent = reserved.unwrap_or_default();
         sent.extend(logged.map_or_else(|| sent_since(shard, &who, since), Ok)?);
         let pending = record.executions.iter().flat_map(|e| &e.owed);
         let postponed = pending.filter_map(|owed| {
-            Some((
-                self::channel(&owed.action)?.to_owned(),
-                owed.postponed.and(owed.next)?,
-            ))
+            Some((self::channel(&owed.action)?.to_owned(), owed.postponed.and(owed.next)?))
         });
-        Ok(sent
-            .into_values()
-            .map(|(name, time)| (name, time.min(at)))
-            .chain(postponed)
-            .collect())
+        Ok(sent.into_values().map(|(name, time)| (name, time.min(at))).chain(postponed).collect())
     }
 
     /// Applies caps and quiet hours, and reserves the message if it may be sent now.
@@ -172,10 +153,7 @@ impl Contacts {
         let ours = message_id(attempt);
         let deadline = of_journey(&attempt.key.journey).and_then(|name| {
             let view = shard.view();
-            let broadcast = view
-                .workspace(&attempt.customer.workspace)?
-                .broadcasts
-                .get(name)?;
+            let broadcast = view.workspace(&attempt.customer.workspace)?.broadcasts.get(name)?;
             Some(deadline(broadcast, schedule(broadcast).due(customer?)))
         });
 
@@ -187,11 +165,7 @@ impl Contacts {
                 !reserved.is_empty()
             });
         }
-        for (id, reserved) in reservations
-            .by_customer
-            .get(&attempt.customer)
-            .into_iter()
-            .flatten()
+        for (id, reserved) in reservations.by_customer.get(&attempt.customer).into_iter().flatten()
         {
             // Prefer the recorded send time to the reservation's, because a slow relay accepts a message much later.
             sent.entry(*id).or_insert_with(|| reserved.clone());
@@ -199,28 +173,20 @@ impl Contacts {
         sent.remove(&ours);
         // Clamp send times to now, so that a message that a wrong clock dated in the future cannot postpone sending until
         // that date.
-        let sent: Vec<(String, Time)> = sent
-            .into_values()
-            .map(|(channel, at)| (channel, at.min(now)))
-            .collect();
-        match policy
-            .judge(name, &sent, position, now, zone.as_ref())
-            .by(deadline, position)
-        {
+        let sent: Vec<(String, Time)> =
+            sent.into_values().map(|(channel, at)| (channel, at.min(now))).collect();
+        match policy.judge(name, &sent, position, now, zone.as_ref()).by(deadline, position) {
             Verdict::Send if policy.looks_back(name).is_none() => Ok(()),
             Verdict::Send => {
-                let reserved = reservations
-                    .by_customer
-                    .entry(attempt.customer.clone())
-                    .or_default();
+                let reserved =
+                    reservations.by_customer.entry(attempt.customer.clone()).or_default();
                 reserved.insert(ours, (name.to_owned(), now));
                 Ok(())
             }
             Verdict::Skip { why } => Err(AttemptResult::Skipped { reason: why }),
-            Verdict::Postpone { until, why } => Err(AttemptResult::Postponed {
-                reason: why,
-                next: until,
-            }),
+            Verdict::Postpone { until, why } => {
+                Err(AttemptResult::Postponed { reason: why, next: until })
+            }
             Verdict::Wait { until, why } => Err(AttemptResult::Deferred {
                 error: match customer.and_then(reading::zone_attribute) {
                     Some((attribute, _)) if zone.is_none() => format!(
@@ -235,12 +201,7 @@ impl Contacts {
 
     /// Cancels the reservation of a message that was not sent.
     pub(super) fn release(&self, attempt: &Attempt) {
-        if let Some(reserved) = self
-            .reservations
-            .lock()
-            .by_customer
-            .get_mut(&attempt.customer)
-        {
+        if let Some(reserved) = self.reservations.lock().by_customer.get_mut(&attempt.customer) {
             reserved.remove(&message_id(attempt));
         }
     }
@@ -249,11 +210,7 @@ impl Contacts {
 /// The channels that count towards the caps on a channel, each with the start of its period.
 fn counted<'a>(policy: &'a ContactPolicy, channel: &str, now: Time) -> Vec<(&'a str, Time)> {
     let mut needed = Vec::new();
-    for cap in policy
-        .caps
-        .iter()
-        .filter(|cap| cap.of.iter().any(|of| of == channel))
-    {
+    for cap in policy.caps.iter().filter(|cap| cap.of.iter().any(|of| of == channel)) {
         let since = Time(now.0.saturating_sub(cap.within.0));
         needed.extend(cap.of.iter().map(|of| (of.as_str(), since)));
     }
@@ -263,10 +220,7 @@ fn counted<'a>(policy: &'a ContactPolicy, channel: &str, now: Time) -> Vec<(&'a 
 /// A message's position among the customer's pending messages.
 fn position(shard: &ShardContext, attempt: &Attempt) -> Option<Position> {
     let (who, key) = (&attempt.customer, &attempt.key);
-    let found = shard
-        .state
-        .lock()
-        .customer(who.hash, &who.workspace, &who.key);
+    let found = shard.state.lock().customer(who.hash, &who.workspace, &who.key);
     let record = found.ok()??;
     let own = record.execution(&key.journey, key.instance.as_deref(), key.run)?;
     let all = record.executions.iter().map(|execution| &**execution);
@@ -316,10 +270,8 @@ fn sent_since(
         if decision.customer != who.key || decision.workspace != *who.workspace {
             return Ok(true);
         }
-        if let Cause::Link(stored::LinkStep {
-            step: Some(Step::Adopt(adopt)),
-            ..
-        }) = &decision.cause
+        if let Cause::Link(stored::LinkStep { step: Some(Step::Adopt(adopt)), .. }) =
+            &decision.cause
         {
             let recent = adopt.sent.iter().filter(|message| message.at >= since.0);
             for (number, message) in (0..).zip(recent) {
@@ -371,14 +323,9 @@ fn sent_since(
                         let name = capped_channel(compiled, action, &known.customer);
                         channels.extend(name.map(|name| (id(event.number), name)));
                     }
-                    EventKind::Settled {
-                        action,
-                        outcome: ActionOutcome::Done { .. },
-                        ..
-                    } => {
-                        if let Some(name) = channels
-                            .remove(&id(*action))
-                            .filter(|_| decision.at >= since)
+                    EventKind::Settled { action, outcome: ActionOutcome::Done { .. }, .. } => {
+                        if let Some(name) =
+                            channels.remove(&id(*action)).filter(|_| decision.at >= since)
                         {
                             sent.insert(id(*action), (name, decision.at));
                         }

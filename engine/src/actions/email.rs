@@ -119,9 +119,7 @@ pub(super) async fn run(
     attempt: &Attempt,
     current_relay: impl Fn() -> Option<Arc<Relay>>,
 ) -> AttemptResult {
-    let skipped = || AttemptResult::Skipped {
-        reason: sojourn_journey::tally::NO_RELAY.into(),
-    };
+    let skipped = || AttemptResult::Skipped { reason: sojourn_journey::tally::NO_RELAY.into() };
     let Some(relay) = current_relay() else {
         return skipped();
     };
@@ -134,9 +132,7 @@ pub(super) async fn run(
         }
         Err(error) => return bounced(context, attempt, error, true).await,
     };
-    let turn = relay
-        .turn(&attempt.idempotency_key(), attempt.priority)
-        .await;
+    let turn = relay.turn(&attempt.idempotency_key(), attempt.priority).await;
     // The settings may have changed while the message waited.
     let Some(relay) = current_relay() else {
         return skipped();
@@ -197,9 +193,7 @@ async fn deliver(
     match prepare.await {
         Ok(message) => {
             let proceed = gate::confirm(context, attempt);
-            let reply = relay
-                .transfer(connection, &message.mime, attempt.in_row, proceed)
-                .await?;
+            let reply = relay.transfer(connection, &message.mime, attempt.in_row, proceed).await?;
             Ok(reply.map(|reply| message.accepted(reply)))
         }
         Err(not_sent) => {
@@ -235,18 +229,10 @@ fn compose(
         let workspace = view.workspace(&attempt.customer.workspace)?;
         Catalog::version(workspace, &attempt.key.journey, known.execution.version)
     });
-    let to = known
-        .as_ref()
-        .zip(journey.as_ref())
-        .map(|(known, journey)| {
-            Recipient::new(
-                &known.customer,
-                &known.execution,
-                &journey.base,
-                clock::wall(),
-            )
+    let to = known.as_ref().zip(journey.as_ref()).map(|(known, journey)| {
+        Recipient::new(&known.customer, &known.execution, &journey.base, clock::wall())
             .staff(audience == Audience::Staff)
-        });
+    });
     let hooks = context.endpoints.hooks();
     let reader = attempt.reader();
     let links = match (relay.public_url(), hooks.key()) {
@@ -296,12 +282,7 @@ fn compose(
         })
         .map_err(|error| {
             // Someone has to fix the template or the data, so this fails within minutes rather than days.
-            retry(
-                attempt,
-                error,
-                &Backoff::new(8, 1_000, 600_000),
-                Duration::ZERO,
-            )
+            retry(attempt, error, &Backoff::new(8, 1_000, 600_000), Duration::ZERO)
         })
 }
 
@@ -334,11 +315,7 @@ async fn suppress(context: &ActionContext, attempt: &Attempt, reply: &str) {
         note: reply.to_owned(),
         ..Suppression::default()
     };
-    if let Err(error) = context
-        .authority
-        .suppress(&attempt.customer.workspace, entry)
-        .await
-    {
+    if let Err(error) = context.authority.suppress(&attempt.customer.workspace, entry).await {
         tracing::warn!(
             error,
             journey = attempt.key.journey,
@@ -384,10 +361,7 @@ fn about(attempt: &Attempt) -> BTreeMap<String, Value> {
     let text = |text: &str| Value::String(text.to_owned());
     let mut about = BTreeMap::from([
         ("journey".to_owned(), text(&attempt.key.journey)),
-        (
-            "instance".to_owned(),
-            attempt.key.instance.as_deref().map_or(Value::Null, text),
-        ),
+        ("instance".to_owned(), attempt.key.instance.as_deref().map_or(Value::Null, text)),
         ("run".to_owned(), Value::Int(attempt.execution().run.into())),
         ("place".to_owned(), text(&attempt.action.place)),
         ("to".to_owned(), text(&attempt.action.to)),

@@ -123,16 +123,8 @@ impl EndpointLimiter {
         let mut inner = self.inner.lock();
         inner.counter += 1;
         let (number, woken) = (inner.counter, Arc::<Notify>::default());
-        inner
-            .queue
-            .lane(priority)
-            .push_back((number, woken.clone()));
-        Ticket {
-            limiter: self.clone(),
-            priority,
-            number,
-            woken,
-        }
+        inner.queue.lane(priority).push_back((number, woken.clone()));
+        Ticket { limiter: self.clone(), priority, number, woken }
     }
 
     pub fn behind(self: &Arc<Self>) -> Behind {
@@ -182,10 +174,7 @@ impl EndpointLimiter {
         let failing = inner.breaker.failures() > 0;
         let since = failing.then(|| wall.0.saturating_sub(micros(inner.breaker.away(now))));
         let error = inner.breaker.error();
-        let to_wall = |at| {
-            wall.0
-                .saturating_sub(micros(now.saturating_duration_since(at)))
-        };
+        let to_wall = |at| wall.0.saturating_sub(micros(now.saturating_duration_since(at)));
         v1::EndpointState {
             name: endpoint.name.clone(),
             breaker: breaker.into(),
@@ -272,10 +261,7 @@ impl Drop for Ticket {
     fn drop(&mut self) {
         let mut inner = self.limiter.inner.lock();
         // A ticket that got its turn has already left the queue.
-        inner
-            .queue
-            .lane(self.priority)
-            .retain(|(n, _)| *n != self.number);
+        inner.queue.lane(self.priority).retain(|(n, _)| *n != self.number);
         inner.wake_first();
     }
 }
@@ -345,11 +331,7 @@ fn report(endpoint: &str, before: BreakerState, breaker: &Breaker) {
     let error = crate::erasure::quotes::without_quote(breaker.error());
     match (before, breaker.state()) {
         (BreakerState::Closed, BreakerState::Open { .. }) => {
-            tracing::warn!(
-                endpoint,
-                error,
-                "webhooks are queued: the endpoint is unavailable"
-            );
+            tracing::warn!(endpoint, error, "webhooks are queued: the endpoint is unavailable");
         }
         (
             BreakerState::Closed | BreakerState::Open { .. } | BreakerState::HalfOpen,

@@ -150,11 +150,7 @@ impl Endpoints {
     }
 
     pub fn sender<'a>(&'a self, workspace: &'a str, endpoint: &'a v1::Endpoint) -> Sender<'a> {
-        Sender {
-            all: self,
-            workspace,
-            endpoint,
-        }
+        Sender { all: self, workspace, endpoint }
     }
 
     /// The states of a workspace's endpoints on this node, in the order of their names.

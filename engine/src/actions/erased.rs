@@ -30,10 +30,7 @@ pub(super) async fn opt_out(
     }
     let workspace = &*customer.workspace;
     let record = RecordId::of(workspace, &customer.key);
-    let lasting = context
-        .endpoints
-        .catalog_state()
-        .lasting_entry(workspace, record, LEFT, at);
+    let lasting = context.endpoints.catalog_state().lasting_entry(workspace, record, LEFT, at);
     let mut entries = Vec::from_iter(lasting);
     entries.extend(addresses.into_iter().map(|address| Suppression {
         address,

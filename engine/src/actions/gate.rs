@@ -166,13 +166,7 @@ fn inquiry<'a>(
     let inquiry = attempt.shard.as_ref().and_then(|shard| {
         let (view, workspace) = (shard.view(), &*attempt.customer.workspace);
         attempt.with_definition(|defined, _| {
-            inquiry_of(
-                context,
-                (&view, workspace),
-                customer,
-                (defined, &attempt.action),
-                audience,
-            )
+            inquiry_of(context, (&view, workspace), customer, (defined, &attempt.action), audience)
         })
     });
     let inquiry = inquiry.ok_or_else(|| postpone("the message's definition cannot be read"))?;
@@ -200,21 +194,14 @@ fn inquiry_of<'a>(
         }
     };
     for to in recipients.iter().filter(is_someone_else) {
-        context
-            .endpoints
-            .catalog_state()
-            .check_staff(workspace, to)?;
+        context.endpoints.catalog_state().check_staff(workspace, to)?;
     }
     Ok(Inquiry {
         customer,
         audience,
         recipients,
         reaches_customer: reader == Reader::Customer,
-        topics: options
-            .call_topic
-            .into_iter()
-            .chain(options.topic)
-            .collect(),
+        topics: options.call_topic.into_iter().chain(options.topic).collect(),
     })
 }
 
@@ -231,11 +218,7 @@ async fn admit_with(
     let limited = matches!(audience, Audience::Customer | Audience::Record);
     // Reading history is the slow part, so it comes before the checks that must be fresh.
     let sent = match limited {
-        true => context
-            .contacts
-            .history(context, attempt)
-            .await
-            .map_err(|why| postpone(&why))?,
+        true => context.contacts.history(context, attempt).await.map_err(|why| postpone(&why))?,
         false => Default::default(),
     };
     check_resend(attempt, &customer).await?;
@@ -292,10 +275,7 @@ pub async fn confirm(context: &ActionContext, attempt: &Attempt) -> Result<(), A
     }
     // Errors in these list updates are ignored, because the check for the next message repeats them.
     if !listing.inherited.is_empty() {
-        let entries = context
-            .endpoints
-            .catalog_state()
-            .lasting_consent(workspace, &customer);
+        let entries = context.endpoints.catalog_state().lasting_consent(workspace, &customer);
         for entry in entries {
             let _ = authority.suppress(workspace, entry).await;
         }
@@ -351,13 +331,9 @@ fn screen_attempt(
     attempt: &Attempt,
 ) -> Result<(Audience, std::sync::Arc<Customer>), AttemptResult> {
     let known = attempt.snapshot().filter(|known| !known.is_frozen);
-    let screened = known
-        .as_ref()
-        .and_then(|known| screen_known(context, attempt, known));
+    let screened = known.as_ref().and_then(|known| screen_known(context, attempt, known));
     let (Some(screened), Some(known)) = (screened, known) else {
-        return Err(postpone(
-            "the customer is being merged, or the execution cannot be read",
-        ));
+        return Err(postpone("the customer is being merged, or the execution cannot be read"));
     };
     match screened.standing {
         Standing::Withdrawn(reason) => Err(AttemptResult::Skipped { reason }),

@@ -33,10 +33,7 @@ impl Http {
             }
         };
         match builder().build() {
-            Ok(client) => Ok(Http {
-                client,
-                untrusting: None,
-            }),
+            Ok(client) => Ok(Http { client, untrusting: None }),
             // Retry without CA certificates, so that plain HTTP still works. Any other cause fails again.
             Err(error) => Ok(Http {
                 client: builder().tls_certs_only([]).build()?,

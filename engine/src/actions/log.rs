@@ -14,7 +14,5 @@ pub(super) fn run(attempt: &Attempt) -> AttemptResult {
         body = %String::from_utf8_lossy(&attempt.action.body),
         "log action"
     );
-    AttemptResult::Done {
-        detail: "logged".into(),
-    }
+    AttemptResult::Done { detail: "logged".into() }
 }

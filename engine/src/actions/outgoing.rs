@@ -226,12 +226,7 @@ mod tests {
             let why = check(url).expect_err(url);
             assert!(why.contains("is not allowed"), "{why}");
         }
-        for url in [
-            "http://127.0.0.1:8080/",
-            "https://example.org/",
-            "http://[::1]/",
-            "no url",
-        ] {
+        for url in ["http://127.0.0.1:8080/", "https://example.org/", "http://[::1]/", "no url"] {
             assert_eq!(check(url), Ok(()), "{url}");
         }
     }

@@ -98,9 +98,7 @@ mod tests {
     fn backlog(priorities: &[Priority]) -> Lanes<(Priority, u32)> {
         let mut lanes = Lanes::default();
         for &priority in priorities {
-            lanes
-                .lane(priority)
-                .extend((0..1_000).map(|n| (priority, n)));
+            lanes.lane(priority).extend((0..1_000).map(|n| (priority, n)));
         }
         lanes
     }

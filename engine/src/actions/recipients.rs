@@ -85,7 +85,5 @@ pub fn in_body(action: &Action) -> BTreeSet<String> {
         RECIPIENT_FIELDS.contains(&name.as_str())
     };
     let values = body.iter().filter(|(name, _)| is_recipient(name));
-    values
-        .flat_map(|(_, value)| Recipients::read(&value.to_string()).addresses)
-        .collect()
+    values.flat_map(|(_, value)| Recipients::read(&value.to_string()).addresses).collect()
 }

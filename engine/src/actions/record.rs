@@ -25,9 +25,7 @@ pub(super) fn unconnected(attempt: &Attempt) -> Option<AttemptResult> {
         .action
         .to
         .is_empty()
-        .then(|| AttemptResult::Skipped {
-            reason: "not connected: `to` names no endpoint".into(),
-        })
+        .then(|| AttemptResult::Skipped { reason: "not connected: `to` names no endpoint".into() })
 }
 
 /// The request body: the action's fields, with its kind, customer and journey.

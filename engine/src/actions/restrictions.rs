@@ -21,9 +21,7 @@ struct Domains(String);
 impl Domains {
     /// Parses `example.org` or `*.example.org`, and converts it to lower-case ASCII.
     fn parse(text: &str) -> Option<Domains> {
-        let (wildcard, name) = text
-            .strip_prefix("*.")
-            .map_or(("", text), |name| ("*.", name));
+        let (wildcard, name) = text.strip_prefix("*.").map_or(("", text), |name| ("*.", name));
         let url::Host::Domain(name) = url::Host::parse(name.trim_end_matches('.')).ok()? else {
             return None;
         };

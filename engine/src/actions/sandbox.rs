@@ -107,9 +107,7 @@ fn to_endpoint(
     let definition = space.definitions.get(name).map_or(&plain, |known| &**known);
     let call = definition.call(&attempt.action);
     let request = call.and_then(|call| call.request(&attempt.idempotency_key(), body));
-    request
-        .map(describe)
-        .map_err(|error| AttemptResult::Failed { error })
+    request.map(describe).map_err(|error| AttemptResult::Failed { error })
 }
 
 /// The parts of a request that anyone who can read executions may see. The endpoint's URL and headers are left out.

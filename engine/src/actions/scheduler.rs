@@ -303,10 +303,8 @@ impl Scheduler {
         let Some(due) = first.into_iter().chain([recheck]).flatten().min() else {
             return SLEEP_MAX;
         };
-        let micros = due
-            .since(self.context.env.clock.now())
-            .0
-            .clamp(0, SLEEP_MAX.as_micros() as i64);
+        let micros =
+            due.since(self.context.env.clock.now()).0.clamp(0, SLEEP_MAX.as_micros() as i64);
         // Work is due but cannot start, because too many inputs are in flight or the shard must wait for its turn. A reply or a
         // turn will wake the loop, so don't spin.
         if micros == 0 && (self.sent.len() >= PACE || self.turns.is_waiting()) {
@@ -333,9 +331,7 @@ impl Scheduler {
             };
             let ours = (who, key);
             if let Some(next) = self.next_of(&ours).filter(|_| !self.busy.contains(&ours)) {
-                let input = Input::Release {
-                    execution: ours.1.clone(),
-                };
+                let input = Input::Release { execution: ours.1.clone() };
                 self.start(ours.0, ours.1, next, input, true);
             }
         }
@@ -379,14 +375,7 @@ impl Scheduler {
         once: bool,
     ) {
         self.busy.insert((customer.clone(), key.clone()));
-        let sent = Sent {
-            customer,
-            key,
-            next,
-            result_of: None,
-            forward: None,
-            once,
-        };
+        let sent = Sent { customer, key, next, result_of: None, forward: None, once };
         let share = self.turns.fired();
         self.send(sent, input, share);
     }
@@ -401,11 +390,8 @@ impl Scheduler {
             self.turns.sent(token);
         }
         responder.share = share;
-        if let Err(Undelivered {
-            responder, reply, ..
-        }) = self
-            .customers
-            .submit_inner(customer, Arc::new(input), responder)
+        if let Err(Undelivered { responder, reply, .. }) =
+            self.customers.submit_inner(customer, Arc::new(input), responder)
         {
             responder.give(reply);
         }

@@ -46,13 +46,8 @@ pub(crate) fn of(attempt: &Attempt, known_since: Time) -> Result<v1::Signal, Str
     Ok(v1::Signal {
         id: attempt.idempotency_key(),
         source: SOURCE.to_owned(),
-        r#type: body
-            .remove("type")
-            .map_or_else(String::new, |t| t.to_text()),
-        identifiers: vec![v1::Identifier {
-            name: to.name,
-            value: to.value,
-        }],
+        r#type: body.remove("type").map_or_else(String::new, |t| t.to_text()),
+        identifiers: vec![v1::Identifier { name: to.name, value: to.value }],
         data: json(body.remove("data")).into(),
         attributes: json(body.remove("attributes")).into(),
         traceparent: crate::convert::signal::trace_to(attempt.action.trace.as_deref()),
@@ -84,12 +79,10 @@ pub(super) async fn run(context: &ActionContext, attempt: &Attempt) -> AttemptRe
         }
     }
     match reply {
-        _ if met_erasure(&reply) => AttemptResult::Skipped {
-            reason: "the recipient has been erased".to_owned(),
-        },
-        Reply::Receipt(receipt) => AttemptResult::Done {
-            detail: word(&receipt).to_owned(),
-        },
+        _ if met_erasure(&reply) => {
+            AttemptResult::Skipped { reason: "the recipient has been erased".to_owned() }
+        }
+        Reply::Receipt(receipt) => AttemptResult::Done { detail: word(&receipt).to_owned() },
         Reply::Refused(error) | Reply::NotFound(error) => AttemptResult::Failed { error },
         // The signal may have arrived anyway. Retrying is safe, because the recipient deduplicates it by ID.
         other => postpone(format!("the customer's shard did not respond ({other:?})")),
@@ -146,18 +139,12 @@ fn recipient(attempt: &Attempt) -> Result<Identifier, String> {
 }
 
 fn listed(wrong: &[Violation]) -> String {
-    let each = wrong
-        .iter()
-        .map(|v| format!("{}: {}", v.field, v.description));
+    let each = wrong.iter().map(|v| format!("{}: {}", v.field, v.description));
     each.collect::<Vec<_>>().join("; ")
 }
 
 fn word(receipt: &v1::Receipt) -> &'static str {
-    if receipt.duplicate {
-        "sent before"
-    } else {
-        "sent"
-    }
+    if receipt.duplicate { "sent before" } else { "sent" }
 }
 
 /// Sends a signal to an action's customer, and waits out an outage of their shard. Returns whether it was acknowledged.
@@ -173,22 +160,14 @@ pub(super) async fn notify(
         id,
         source: SOURCE.to_owned(),
         r#type: kind.to_owned(),
-        identifiers: vec![v1::Identifier {
-            name: key.name.clone(),
-            value: key.value.clone(),
-        }],
+        identifiers: vec![v1::Identifier { name: key.name.clone(), value: key.value.clone() }],
         data: Value::Map(data).to_json().into_bytes().into(),
         unless_erased_since: Some(attempt.known_since().0),
         ..v1::Signal::default()
     };
     // Send from a separate task, so that the signal still reaches the next owner if this leadership ends.
     let workspace = attempt.customer.workspace.clone();
-    let sending = deliver(
-        context.signals.clone(),
-        workspace,
-        attempt.key.journey.clone(),
-        signal,
-    );
+    let sending = deliver(context.signals.clone(), workspace, attempt.key.journey.clone(), signal);
     tokio::spawn(sending).await.unwrap_or(false)
 }
 
@@ -263,10 +242,7 @@ mod tests {
                 id: "1".into(),
                 source: SOURCE.into(),
                 r#type: "email.sent".into(),
-                identifiers: vec![v1::Identifier {
-                    name: "crm".into(),
-                    value: "1".into(),
-                }],
+                identifiers: vec![v1::Identifier { name: "crm".into(), value: "1".into() }],
                 ..v1::Signal::default()
             };
             let sender = Arc::new(Failing(reply, Instant::now() + Duration::from_secs(3_600)));

@@ -57,7 +57,7 @@ pub fn keys(secret: &str) -> Result<Vec<Vec<u8>>, String> {
 fn keys_of_one(secret: &str) -> Result<Vec<Vec<u8>>, String> {
     if secret.is_empty() {
         return Err(
-            "the secret is empty: expected whsec_ and at least 24 random bytes in base64".into(),
+            "the secret is empty: expected whsec_ and at least 24 random bytes in base64".into()
         );
     }
     if secret.starts_with("whsk_") || secret.starts_with("whpk_") {
@@ -77,10 +77,7 @@ fn keys_of_one(secret: &str) -> Result<Vec<Vec<u8>>, String> {
         };
     }
     let decoded = READER.decode(secret).ok().filter(|key| !key.is_empty());
-    Ok(decoded
-        .into_iter()
-        .chain([secret.as_bytes().to_vec()])
-        .collect())
+    Ok(decoded.into_iter().chain([secret.as_bytes().to_vec()]).collect())
 }
 
 /// The value of the header `webhook-signature`: HMAC-SHA256 over `id.timestamp.body`, with each key.
@@ -93,10 +90,7 @@ pub fn sign(secret: &str, id: &str, timestamp: i64, body: &[u8]) -> Result<Strin
         let mut mac = Hmac::<sha2::Sha256>::new_from_slice(&key).map_err(|e| e.to_string())?;
         mac.update(format!("{id}.{timestamp}.").as_bytes());
         mac.update(body);
-        signatures.push(format!(
-            "v1,{}",
-            STANDARD.encode(mac.finalize().into_bytes())
-        ));
+        signatures.push(format!("v1,{}", STANDARD.encode(mac.finalize().into_bytes())));
     }
     Ok(signatures.join(" "))
 }
@@ -115,21 +109,14 @@ pub fn is_signed(
     let given = header.split(' ').filter_map(|one| one.strip_prefix("v1,"));
     let given: Vec<Vec<u8>> = given.filter_map(|one| READER.decode(one).ok()).collect();
     let before = format!("{id}.{timestamp}.");
-    Ok(matches(
-        &accepted_keys(secret)?,
-        &[before.as_bytes(), body],
-        &given,
-    ))
+    Ok(matches(&accepted_keys(secret)?, &[before.as_bytes(), body], &given))
 }
 
 /// The keys for verifying incoming webhooks. Unlike [`keys`], this leaves out labels and comments in a file of secrets, which
 /// an attacker could guess.
 fn accepted_keys(secret: &str) -> Result<Vec<Vec<u8>>, String> {
     let lines = secret_lines(secret);
-    let is_standard = |text: &str| {
-        text.split_whitespace()
-            .any(|word| word.starts_with("whsec_"))
-    };
+    let is_standard = |text: &str| text.split_whitespace().any(|word| word.starts_with("whsec_"));
     if lines.iter().any(|line| is_standard(line)) {
         let words = lines.iter().flat_map(|line| {
             let is_label =
@@ -151,11 +138,8 @@ fn accepted_keys(secret: &str) -> Result<Vec<Vec<u8>>, String> {
 /// The lines of a secret that may be used as keys. A multi-line secret loses its comments, PEM boundaries and very short lines
 /// such as JSON braces.
 pub fn secret_lines(secret: &str) -> Vec<&str> {
-    let mut lines: Vec<&str> = secret
-        .lines()
-        .map(str::trim)
-        .filter(|line| !line.is_empty())
-        .collect();
+    let mut lines: Vec<&str> =
+        secret.lines().map(str::trim).filter(|line| !line.is_empty()).collect();
     if lines.len() > 1 {
         let starts = ["# ", "// ", "-----"];
         lines.retain(|line| line.len() > 2 && !starts.iter().any(|start| line.starts_with(start)));
@@ -168,10 +152,7 @@ pub fn secret_lines(secret: &str) -> Vec<&str> {
 pub fn is_hmac(secret: &str, body: &[u8], header: &str) -> bool {
     let header = header.trim();
     let given = header.strip_prefix("sha256=").unwrap_or(header);
-    let given: Vec<Vec<u8>> = hex::decode(given)
-        .into_iter()
-        .chain(READER.decode(given))
-        .collect();
+    let given: Vec<Vec<u8>> = hex::decode(given).into_iter().chain(READER.decode(given)).collect();
     let secret = secret.trim_end_matches(['\r', '\n']);
     !secret.is_empty() && matches(&[secret.as_bytes().to_vec()], &[body], &given)
 }
@@ -209,11 +190,7 @@ mod tests {
             ("a", 5, "{}", ""),
             ("a", 5, "{}", "v1,"),
         ] {
-            assert_eq!(
-                is(id, at, body.as_bytes(), header),
-                Ok(false),
-                "{id} {at} {body} {header}"
-            );
+            assert_eq!(is(id, at, body.as_bytes(), header), Ok(false), "{id} {at} {body} {header}");
         }
         // RFC 4231, test case 2
         let body = b"what do ya want for nothing?";
@@ -231,24 +208,12 @@ mod tests {
     fn a_label_in_a_secrets_file_is_not_accepted_as_a_key() {
         let standard = format!("whsec_{ENCODED}");
         for (file, label, real) in [
-            (
-                format!("# the key that we use now\n{standard}\nshort"),
-                "now",
-                "short",
-            ),
+            (format!("# the key that we use now\n{standard}\nshort"), "now", "short"),
             (format!("# {standard}\nwhsec_bmV3"), &standard, "whsec_bmV3"),
-            (
-                "# new: S3cret (today)\nS3cret".to_owned(),
-                "# new: S3cret (today)",
-                "S3cret",
-            ),
+            ("# new: S3cret (today)\nS3cret".to_owned(), "# new: S3cret (today)", "S3cret"),
             (format!("# current\n{standard}"), "#", &*standard),
             (format!("current: {standard}"), "current:", &standard),
-            (
-                format!("# the old one\n{ENCODED}\nnew"),
-                "# the old one",
-                "new",
-            ),
+            (format!("# the old one\n{ENCODED}\nnew"), "# the old one", "new"),
             (
                 format!("-----BEGIN KEY-----\n{ENCODED}\n-----END KEY-----"),
                 "-----END KEY-----",
@@ -256,11 +221,7 @@ mod tests {
             ),
         ] {
             let accepts = |key| is_signed(&file, "a", 5, b"{}", &sign(key, "a", 5, b"{}")?);
-            assert_eq!(
-                (accepts(label), accepts(real)),
-                (Ok(false), Ok(true)),
-                "{file}"
-            );
+            assert_eq!((accepts(label), accepts(real)), (Ok(false), Ok(true)), "{file}");
         }
     }
 
@@ -284,10 +245,7 @@ mod tests {
     fn an_unprefixed_secret_signs_both_as_base64_and_as_text() {
         let both = signed(ENCODED);
         assert_eq!((both.len(), both[0].as_str()), (2, RIGHT));
-        assert_eq!(
-            keys("c2VjcmV0"),
-            Ok(vec![b"secret".to_vec(), b"c2VjcmV0".to_vec()])
-        );
+        assert_eq!(keys("c2VjcmV0"), Ok(vec![b"secret".to_vec(), b"c2VjcmV0".to_vec()]));
         // Padding is optional.
         assert_eq!(keys("whsec_c2VjcmV0cw"), Ok(vec![b"secrets".to_vec()]));
         // A secret that is not base64 is used only as text, including its inner spaces.

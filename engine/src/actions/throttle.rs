@@ -96,12 +96,7 @@ impl Throttle {
                 "slowing down, because the relay is throttling email"
             );
         }
-        self.limit = Some(Limit {
-            refused,
-            accepted,
-            resumes: now + SECOND,
-            next: now + SECOND,
-        });
+        self.limit = Some(Limit { refused, accepted, resumes: now + SECOND, next: now + SECOND });
     }
 
     fn forget_old(&mut self, now: Instant) {
@@ -150,10 +145,7 @@ mod tests {
     fn full_speed_returns_after_throttling_and_at_once_after_an_outage() {
         for (quota, recovered) in [(1, 150), (0, 61)] {
             let quota = |second| if second < 60 { quota } else { usize::MAX };
-            assert_eq!(
-                send(recovered + 2, quota).1 - send(recovered + 1, quota).1,
-                1_000
-            );
+            assert_eq!(send(recovered + 2, quota).1 - send(recovered + 1, quota).1, 1_000);
         }
     }
 }

@@ -51,10 +51,7 @@ impl TokenCache {
     pub fn adopt(&mut self, grant: &[&str], put_at: i64) {
         let grant = Sha256::digest(grant.join("\0")).to_vec();
         if self.grant != grant {
-            *self = TokenCache {
-                grant,
-                ..TokenCache::default()
-            };
+            *self = TokenCache { grant, ..TokenCache::default() };
         }
         if self.put_at != put_at {
             self.put_at = put_at;
@@ -65,8 +62,7 @@ impl TokenCache {
 
     /// Discards a token that the API rejected, unless another call has already replaced it.
     pub fn reject(&mut self, rejected: &str) {
-        self.replacements
-            .retain(|at| at.elapsed() < REPLACEMENT_WINDOW);
+        self.replacements.retain(|at| at.elapsed() < REPLACEMENT_WINDOW);
         let is_current = self.token.as_ref().is_some_and(|t| t.value == rejected);
         if is_current && self.replacements.len() < REPLACEMENTS {
             self.replacements.push_back(Instant::now());
@@ -131,9 +127,7 @@ impl Tokens {
 
     /// Forgets the tokens of deleted endpoints.
     pub fn retain(&self, exists: impl Fn(&str, &str) -> bool) {
-        self.0
-            .lock()
-            .retain(|(workspace, name), _| exists(workspace, name));
+        self.0.lock().retain(|(workspace, name), _| exists(workspace, name));
     }
 }
 

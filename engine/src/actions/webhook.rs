@@ -51,21 +51,14 @@ fn unsent(error: impl Into<String>) -> Failed {
 /// A failure that means the endpoint cannot take any request at the moment.
 fn unavailable(error: String) -> Failed {
     Failed {
-        seen: EndpointHealth::Failing {
-            error: error.clone(),
-            rest: Duration::ZERO,
-        },
+        seen: EndpointHealth::Failing { error: error.clone(), rest: Duration::ZERO },
         ..unsent(error)
     }
 }
 
 /// A failure that no retry of this action can fix.
 fn permanent(error: String, seen: EndpointHealth) -> Failed {
-    Failed {
-        seen,
-        is_final: true,
-        ..unsent(error)
-    }
+    Failed { seen, is_final: true, ..unsent(error) }
 }
 
 /// The result of an attempt whose endpoint does not exist. Only a person can fix that, so the retries end after minutes rather
@@ -98,9 +91,7 @@ pub(super) async fn run(
     if let Err(not_sent) = gate::admit(context, attempt).await {
         return not_sent;
     }
-    turn.attempts(xxhash_rust::xxh3::xxh3_64(
-        attempt.idempotency_key().as_bytes(),
-    ));
+    turn.attempts(xxhash_rust::xxh3::xxh3_64(attempt.idempotency_key().as_bytes()));
     let endpoint = turn.endpoint().clone();
     let backoff = Backoff::of(&endpoint);
     let sender = endpoints.sender(workspace, &endpoint);
@@ -109,13 +100,7 @@ pub(super) async fn run(
             turn.ended(EndpointHealth::Done);
             result
         }
-        Err(Failed {
-            error,
-            counts,
-            rest,
-            seen,
-            is_final,
-        }) => {
+        Err(Failed { error, counts, rest, seen, is_final }) => {
             let away = turn.away();
             let gone = matches!(seen, EndpointHealth::Gone { .. });
             if gone {
@@ -125,10 +110,7 @@ pub(super) async fn run(
             turn.ended(seen);
             if !took_effect && endpoints.was_put_since(workspace, &endpoint) {
                 // The endpoint has been saved again since, so this failure neither counts nor delays the retry.
-                AttemptResult::Deferred {
-                    error,
-                    next: clock::wall(),
-                }
+                AttemptResult::Deferred { error, next: clock::wall() }
             } else if gone || is_final {
                 AttemptResult::Failed { error }
             } else if counts {
@@ -157,9 +139,7 @@ async fn send(
         request.headers.insert(0, header);
     }
     let mut exchange = Exchange::new(sender)?;
-    let response = exchange
-        .send(&id, request, definition.auth.as_ref())
-        .await?;
+    let response = exchange.send(&id, request, definition.auth.as_ref()).await?;
     outcome::interpret(context, &exchange, attempt, &call, response).await
 }
 
@@ -190,9 +170,7 @@ fn answered(url: &str, status: http::StatusCode, text: &str, rest: Duration) -> 
         S::GONE => Failed {
             counts: true,
             rest,
-            seen: EndpointHealth::Gone {
-                error: error.clone(),
-            },
+            seen: EndpointHealth::Gone { error: error.clone() },
             error,
             is_final: false,
         },
@@ -256,11 +234,7 @@ mod tests {
             ("31536000", 259_200),
             ("99999999999999999999999", 259_200),
         ] {
-            assert_eq!(
-                retry_after(value, now),
-                Duration::from_secs(seconds),
-                "{value}"
-            );
+            assert_eq!(retry_after(value, now), Duration::from_secs(seconds), "{value}");
         }
     }
 

@@ -51,9 +51,7 @@ pub struct TaskTimes {
 
 fn time<'de, D: Deserializer<'de>>(field: D) -> Result<Option<i64>, D::Error> {
     let value = serde_json::Value::deserialize(field)?;
-    Ok(value
-        .as_str()
-        .and_then(|text| Some(Time::parse(text).ok()?.0)))
+    Ok(value.as_str().and_then(|text| Some(Time::parse(text).ok()?.0)))
 }
 
 impl WorkItem {
@@ -84,8 +82,7 @@ impl WorkItem {
     }
 
     pub fn execution(&self) -> ExecutionId {
-        self.customer
-            .execution_id(&self.key, self.origin.as_deref())
+        self.customer.execution_id(&self.key, self.origin.as_deref())
     }
 }
 
@@ -128,10 +125,7 @@ impl Inner {
         self.counter += 1;
         let number = self.counter;
         if item.kind.goes_to(Destination::Worker) {
-            self.free
-                .entry(Self::queue(&item))
-                .or_default()
-                .insert(number);
+            self.free.entry(Self::queue(&item)).or_default().insert(number);
         }
         self.of.entry(hash).or_default().push(number);
         self.items.insert(number, item);
@@ -175,9 +169,7 @@ impl WorkBoard {
             }
         }
         let new: Vec<WorkItem> = now.into_iter().filter(|i| !known.contains(i)).collect();
-        let calls = new
-            .iter()
-            .any(|item| item.kind.goes_to(Destination::Worker));
+        let calls = new.iter().any(|item| item.kind.goes_to(Destination::Worker));
         for item in new {
             inner.add(hash, item);
         }
@@ -236,9 +228,7 @@ impl WorkBoard {
         }
         let inner = self.inner.lock();
         let free = |name: &String| inner.free.get(&(workspace.into(), name.clone()));
-        names
-            .iter()
-            .any(|name| free(name).is_some_and(|free| !free.is_empty()))
+        names.iter().any(|name| free(name).is_some_and(|free| !free.is_empty()))
     }
 
     /// Extends a call's lease. Returns false if the worker no longer holds it.
@@ -255,14 +245,8 @@ impl WorkBoard {
         let is_it = |item: &WorkItem| {
             (item.number, item.attempt) == (number, attempt) && item.execution() == id
         };
-        let found = of
-            .into_iter()
-            .find(|one| inner.items.get(one).is_some_and(is_it));
-        let leased = inner
-            .leased
-            .iter()
-            .find(|(_, one)| Some(*one) == found)
-            .copied();
+        let found = of.into_iter().find(|one| inner.items.get(one).is_some_and(is_it));
+        let leased = inner.leased.iter().find(|(_, one)| Some(*one) == found).copied();
         let Some(leased) = leased else {
             return false;
         };
@@ -369,11 +353,7 @@ mod tests {
         let key = Identifier::new("id", &who.to_string()).expect("an identifier");
         WorkItem {
             customer: CustomerKey::new("default", key),
-            key: ExecutionKey {
-                journey: "j".into(),
-                instance: None,
-                run: 1,
-            },
+            key: ExecutionKey { journey: "j".into(), instance: None, run: 1 },
             origin: None,
             number: 1,
             attempt,
@@ -398,10 +378,7 @@ mod tests {
 
     fn take(board: &WorkBoard, most: usize, until: i64) -> Vec<String> {
         let taken = board.take("default", &["score".to_owned()], most, Time(until));
-        taken
-            .into_iter()
-            .map(|item| item.customer.key.value)
-            .collect()
+        taken.into_iter().map(|item| item.customer.key.value).collect()
     }
 
     #[test]

@@ -136,10 +136,7 @@ impl Inner {
         if in_flight.count() > 0 {
             self.left.insert(key.clone(), in_flight);
         }
-        let unstarted = self
-            .ready
-            .iter()
-            .position(|turn| turn.customer.key() == key);
+        let unstarted = self.ready.iter().position(|turn| turn.customer.key() == key);
         if let Some(place) = unstarted {
             self.ready.remove(place);
         }
@@ -167,11 +164,7 @@ impl ActiveCustomers {
     /// Creates an empty set, which rejects requests until [`Self::set_session`] starts a
     /// leadership.
     pub fn new(node_in_flight: Arc<InFlight>) -> ActiveCustomers {
-        ActiveCustomers {
-            node_in_flight,
-            shard_in_flight: Arc::default(),
-            inner: Mutex::default(),
-        }
+        ActiveCustomers { node_in_flight, shard_in_flight: Arc::default(), inner: Mutex::default() }
     }
 
     /// Begins or ends a leadership. The previous leadership's customers are dropped, and their waiting requests are rerouted.
@@ -181,10 +174,7 @@ impl ActiveCustomers {
         inner.session = session;
         inner.left = std::mem::take(&mut old.left);
         inner.left.retain(|_, in_flight| in_flight.count() > 0);
-        let busy = old
-            .customers
-            .iter()
-            .filter(|(_, e)| e.in_flight.count() > 0);
+        let busy = old.customers.iter().filter(|(_, e)| e.in_flight.count() > 0);
         for (customer, entry) in busy {
             inner.left.insert(customer.clone(), entry.in_flight.clone());
         }
@@ -255,13 +245,7 @@ impl ActiveCustomers {
         } else {
             None
         };
-        let request = Request {
-            customer,
-            input,
-            responder,
-            permit,
-            decided: false,
-        };
+        let request = Request { customer, input, responder, permit, decided: false };
         inner.queue(request, in_flight);
         unlock(inner);
         Ok(())
@@ -340,9 +324,7 @@ impl ActiveCustomers {
             inner.awaited = busy.map(|(key, _)| key.clone()).collect();
         }
         let is_finished = || {
-            let Inner {
-                awaited, customers, ..
-            } = &mut *self.inner.lock();
+            let Inner { awaited, customers, .. } = &mut *self.inner.lock();
             awaited.retain(|key| customers.get(key).is_some_and(is_busy));
             awaited.is_empty()
         };
@@ -350,9 +332,7 @@ impl ActiveCustomers {
             tokio::time::sleep(std::time::Duration::from_millis(5)).await;
         }
         // Decisions are applied in the order of their IDs, so waiting for the last one is enough.
-        let last = self
-            .session()
-            .and_then(|s| s.context.pending.fate_of(s.last_id()));
+        let last = self.session().and_then(|s| s.context.pending.fate_of(s.last_id()));
         if let Some(known) = last {
             // The sender is dropped once the decision's outcome is known.
             let _ = known.await;
@@ -417,9 +397,8 @@ impl ActiveCustomers {
             Some(last) => since.max(*times.select_nth_unstable(last).1),
             None => since,
         };
-        let passivated = inner
-            .customers
-            .extract_if(|_, row| row.used <= until && row.can_passivate());
+        let passivated =
+            inner.customers.extract_if(|_, row| row.used <= until && row.can_passivate());
         let passivated: Vec<_> = passivated.collect();
         inner.left.retain(|_, in_flight| in_flight.count() > 0);
         let awake = inner.customers.len();

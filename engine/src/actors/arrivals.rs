@@ -48,10 +48,7 @@ impl Arrivals {
         self.newcomers += 1;
         self.since_tick += 1;
         self.since_sweep += 1;
-        Stay::Newcomer {
-            first_signal: self.swept.remove(hash),
-            sweeps: self.sweeps,
-        }
+        Stay::Newcomer { first_signal: self.swept.remove(hash), sweeps: self.sweeps }
     }
 
     /// Records an input. A second signal makes the customer a regular only if it arrives on its own (`is_alone`), because
@@ -93,11 +90,7 @@ impl Arrivals {
     /// Whether this sweep passivates an idle customer. A newcomer survives its first sweep, so that its decision can be
     /// applied and the inputs that follow from it can arrive.
     pub(super) fn sweep(&mut self, hash: u64, stay: Stay, keep: usize) -> bool {
-        let Stay::Newcomer {
-            first_signal,
-            sweeps,
-        } = stay
-        else {
+        let Stay::Newcomer { first_signal, sweeps } = stay else {
             return false;
         };
         let leaves = sweeps + 1 < self.sweeps;

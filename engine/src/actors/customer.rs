@@ -131,11 +131,7 @@ impl AwakeCustomer {
     async fn decide_result(&mut self, request: Request) -> Result<(), Fault> {
         let missed = self.known.as_ref().and_then(|known| {
             let view = self.context.view();
-            missed_signal(
-                view.workspace_or_empty(&self.me.workspace),
-                known,
-                &request.input,
-            )
+            missed_signal(view.workspace_or_empty(&self.me.workspace), known, &request.input)
         });
         if let Some(signal) = missed
             && let Err(error) = self.decide(self.own_request(Arc::new(signal)).0).await
@@ -157,9 +153,7 @@ impl AwakeCustomer {
         };
         let sent = &request.input;
         if let Some(row) = repeated_rows::row_of(sent)
-            && let Some(first) = Box::pin(self.repeated_row(row, sent.content()))
-                .await
-                .transpose()
+            && let Some(first) = Box::pin(self.repeated_row(row, sent.content())).await.transpose()
         {
             let response = first.map(|first| Response::Reply(Reply::Receipt(first)));
             return self.respond(request, response);

@@ -78,11 +78,7 @@ impl Actor for ExecutionActor {
             Ok(answer) => answer,
             Err(panic) => {
                 let (state, error) = (state.take(), panic_text(panic.as_ref()));
-                return Err(Box::new(Crash {
-                    message,
-                    state,
-                    error,
-                }));
+                return Err(Box::new(Crash { message, state, error }));
             }
         };
         if let Ok(decided) = &answer {

@@ -35,11 +35,7 @@ impl Failures {
     /// The panic count of each level of the supervision tree, with its label in the status and
     /// metrics.
     pub fn panics(&self) -> [(&'static str, &FailureCount); 3] {
-        [
-            ("execution", &self.execution),
-            ("customer", &self.customer),
-            ("shard", &self.shard),
-        ]
+        [("execution", &self.execution), ("customer", &self.customer), ("shard", &self.shard)]
     }
 }
 

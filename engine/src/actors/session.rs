@@ -79,12 +79,7 @@ impl Session {
 
     /// The ID of the latest decision.
     pub(super) fn last_id(&self) -> DecisionId {
-        DecisionId {
-            term: self.term,
-            node: self.node,
-            epoch: self.epoch,
-            counter: self.given(),
-        }
+        DecisionId { term: self.term, node: self.node, epoch: self.epoch, counter: self.given() }
     }
 
     /// The number of decision IDs issued so far.

@@ -48,11 +48,7 @@ impl ShardArgs {
         myself: ActorRef<Tick>,
         crash: Crash,
     ) -> Result<(), ActorProcessingErr> {
-        let Crash {
-            mut message,
-            state,
-            error,
-        } = crash;
+        let Crash { mut message, state, error } = crash;
         let (shard, journey) = (self.context.shard, &message.compiled.name);
         tracing::error!(shard, journey, error, "an execution's actor panicked");
         self.failures.execution.record();

@@ -19,18 +19,14 @@ pub(super) fn rows(
 ) -> Vec<AuditRow> {
     let is_new_session =
         |c: &&Credential| kind(c) == "session" && state.credential(&c.id).is_none();
-    if let (0, Some(session)) = (
-        start.principal,
-        change.put_credentials.iter().find(is_new_session),
-    ) {
+    if let (0, Some(session)) =
+        (start.principal, change.put_credentials.iter().find(is_new_session))
+    {
         // Attribute a login to the person who owns the new session.
         (start.principal, start.via) = (session.principal, "session".to_owned());
         start.credential.clone_from(&session.id);
     }
-    let mut rows = Rows {
-        start,
-        rows: Vec::new(),
-    };
+    let mut rows = Rows { start, rows: Vec::new() };
     if change.guard {
         rows.add("", "cluster", "").detail("access control enabled");
     }
@@ -41,36 +37,24 @@ pub(super) fn rows(
     for id in &change.delete_principals {
         rows.principal(principal(*id), None);
     }
-    let holder = |id: u64| {
-        change
-            .put_principals
-            .iter()
-            .find(|p| p.id == id)
-            .or(principal(id))
-    };
+    let holder = |id: u64| change.put_principals.iter().find(|p| p.id == id).or(principal(id));
     for new in &change.put_credentials {
         let old = state.credential(&new.id).map(|found| &**found);
         rows.credential(old, Some(new), holder(new.principal));
     }
     let now = crate::clock::wall().0;
-    let deleted = change
-        .delete_credentials
-        .iter()
-        .filter_map(|id| state.credential(id));
+    let deleted = change.delete_credentials.iter().filter_map(|id| state.credential(id));
     for old in deleted.filter(|old| expiry(old).is_none_or(|at| at > now)) {
         rows.credential(Some(old), None, holder(old.principal));
     }
     for new in &change.put_profiles {
         let is_same = |p: &&Profile| p.workspace == new.workspace && p.name == new.name;
         let old = state.custom_profiles().map(|found| &**found).find(is_same);
-        let row = rows
-            .add(&new.workspace, "profile", &new.name)
-            .compare(old, Some(new));
+        let row = rows.add(&new.workspace, "profile", &new.name).compare(old, Some(new));
         row.0.detail += &format!(": {}", new.permissions.join(", "));
     }
     for old in &change.delete_profiles {
-        rows.add(&old.workspace, "profile", &old.name)
-            .detail("deleted");
+        rows.add(&old.workspace, "profile", &old.name).detail("deleted");
     }
     if let Some(logins) = &change.logins {
         if let Some(new) = logins.policy.filter(|new| *new != state.login_policy()) {
@@ -129,11 +113,9 @@ impl Rows {
     fn about(&mut self, principal: &Principal, place: Option<&str>) -> &mut Row {
         let requested = self.start.workspace.clone();
         match &principal.account {
-            Some(account) => self.add(
-                place.unwrap_or(&account.workspace),
-                "account",
-                &principal.name,
-            ),
+            Some(account) => {
+                self.add(place.unwrap_or(&account.workspace), "account", &principal.name)
+            }
             None => self.add(place.unwrap_or(&requested), USER, &principal.id.to_string()),
         }
     }
@@ -162,9 +144,8 @@ impl Rows {
             if before != after {
                 let scope = if place == EVERYWHERE { " on *" } else { "" };
                 let row = self.about(principal, Some(place));
-                row.detail(format!("profile{scope}: {after} (was {before})"))
-                    .0
-                    .fields = vec!["grants".to_owned()];
+                row.detail(format!("profile{scope}: {after} (was {before})")).0.fields =
+                    vec!["grants".to_owned()];
             }
         }
     }
@@ -201,17 +182,9 @@ fn changed_fields(old: &Principal, new: &Principal) -> Vec<String> {
     use sojourn_proto::audit::changed_fields;
     let mut fields = changed_fields(old, new);
     let accounts = old.account.as_ref().zip(new.account.as_ref());
-    fields.extend(
-        accounts
-            .into_iter()
-            .flat_map(|(old, new)| changed_fields(old, new)),
-    );
+    fields.extend(accounts.into_iter().flat_map(|(old, new)| changed_fields(old, new)));
     let people = old.person.as_ref().zip(new.person.as_ref());
-    fields.extend(
-        people
-            .into_iter()
-            .flat_map(|(old, new)| changed_fields(old, new)),
-    );
+    fields.extend(people.into_iter().flat_map(|(old, new)| changed_fields(old, new)));
     fields.retain(|field| {
         !matches!(
             field.as_str(),
@@ -224,16 +197,12 @@ fn changed_fields(old: &Principal, new: &Principal) -> Vec<String> {
 /// A principal's profiles in one workspace, as text.
 fn profiles(principal: Option<&Principal>, place: &str) -> String {
     let grants = principal.into_iter().flat_map(|p| &p.grants);
-    let each = grants
-        .filter(|grant| grant.workspace == place)
-        .map(|grant| match grant.permissions.is_empty() {
+    let each = grants.filter(|grant| grant.workspace == place).map(|grant| {
+        match grant.permissions.is_empty() {
             true => grant.profile.clone(),
             false => format!("{} [{}]", grant.profile, grant.permissions.join(" ")),
-        });
+        }
+    });
     let each: Vec<_> = each.collect();
-    if each.is_empty() {
-        "none".to_owned()
-    } else {
-        each.join(", ")
-    }
+    if each.is_empty() { "none".to_owned() } else { each.join(", ") }
 }

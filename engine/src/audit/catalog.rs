@@ -23,11 +23,7 @@ pub(crate) fn rows(
     change: &Change,
 ) -> Vec<AuditRow> {
     let start = match (operation, automatic(change)) {
-        _ if matches!(
-            change,
-            Change::Key(_) | Change::QuotaUsage(_) | Change::ReserveEntry(_)
-        ) =>
-        {
+        _ if matches!(change, Change::Key(_) | Change::QuotaUsage(_) | Change::ReserveEntry(_)) => {
             return Vec::new();
         }
         (Some(operation), _) => operation.row.clone(),
@@ -131,8 +127,7 @@ fn describe(row: &mut Row, state: &CatalogState, change: &Change) {
                 (true, version) => format!("deleted version {version}"),
                 (false, _) => last_word(state.as_str_name()),
             };
-            row.object(&new.workspace, "journey", &new.journey)
-                .detail(detail)
+            row.object(&new.workspace, "journey", &new.journey).detail(detail)
         }
         Change::PutEndpoint(new) => {
             let key = (new.workspace.clone(), new.name.clone());
@@ -141,15 +136,14 @@ fn describe(row: &mut Row, state: &CatalogState, change: &Change) {
             row.object(&new.workspace, "endpoint", &new.name)
                 .compare(old.as_ref(), Some(&decode(new)))
         }
-        Change::DeleteEndpoint(old) => row
-            .object(&old.workspace, "endpoint", &old.name)
-            .saved(false),
+        Change::DeleteEndpoint(old) => {
+            row.object(&old.workspace, "endpoint", &old.name).saved(false)
+        }
         Change::Hook(hook) => {
             let decode = |h: &stored::CatalogHook| decoded::<v1::Hook>(&h.hook);
             let old = state.hooks.get(&hook.workspace, &hook.name);
             let (old, new) = (old.map(|old| decode(old)), hook.save.as_ref().map(decode));
-            row.object(&hook.workspace, "hook", &hook.name)
-                .compare(old.as_ref(), new.as_ref())
+            row.object(&hook.workspace, "hook", &hook.name).compare(old.as_ref(), new.as_ref())
         }
         Change::HookData(all) => match all.changes.first() {
             Some(change) => row.object(&change.workspace, "hook", &change.hook),
@@ -169,8 +163,7 @@ fn describe(row: &mut Row, state: &CatalogState, change: &Change) {
                 crate::access::EVERYWHERE => "",
                 workspace => workspace,
             };
-            row.object(workspace, "outgoing messages", journey)
-                .detail(detail)
+            row.object(workspace, "outgoing messages", journey).detail(detail)
         }
         Change::Secret(change) => secret(row, state, change),
         Change::Draft(text) => row.text("journey draft", text),
@@ -188,22 +181,17 @@ fn describe(row: &mut Row, state: &CatalogState, change: &Change) {
         Change::Integration(text) => row.text("integration", text),
         Change::PrivacySetting(text) => row
             .object(&text.workspace, "privacy setting", &text.journey)
-            .detail(
-                text.save
-                    .as_ref()
-                    .map_or("off", |saved| saved.text.as_str()),
-            ),
+            .detail(text.save.as_ref().map_or("off", |saved| saved.text.as_str())),
         Change::Audience(text) => row.text("audience", text),
         Change::EventStream(change) => {
             let old = state.event_streams.get(&change.workspace, &change.name);
             let old = old.and_then(|old| old.settings.as_ref());
             let new = change.save.as_ref().and_then(|new| new.settings.as_ref());
-            row.object(&change.workspace, "event stream", &change.name)
-                .compare(old, new)
+            row.object(&change.workspace, "event stream", &change.name).compare(old, new)
         }
-        Change::View(view) => row
-            .object(&view.workspace, "view", &view.name)
-            .saved(view.save.is_some()),
+        Change::View(view) => {
+            row.object(&view.workspace, "view", &view.name).saved(view.save.is_some())
+        }
         Change::Paths(paths) => {
             let detail = match paths.change {
                 Some(paths_change::Change::Active(true)) => "activated",
@@ -211,8 +199,7 @@ fn describe(row: &mut Row, state: &CatalogState, change: &Change) {
                 Some(paths_change::Change::Delete(_)) => "deleted",
                 Some(paths_change::Change::Publish(_)) | None => "published",
             };
-            row.object(&paths.workspace, "path definition", &paths.name)
-                .detail(detail)
+            row.object(&paths.workspace, "path definition", &paths.name).detail(detail)
         }
         Change::Titles(change) => {
             let types: Vec<_> = change.titles.iter().map(|t| t.r#type.as_str()).collect();
@@ -227,16 +214,13 @@ fn describe(row: &mut Row, state: &CatalogState, change: &Change) {
         Change::Identity(new) => {
             let old = state.identities.get(&new.workspace);
             let old = old.and_then(|old| old.settings.as_ref());
-            row.object(&new.workspace, "identity settings", "")
-                .compare(old, new.settings.as_ref())
+            row.object(&new.workspace, "identity settings", "").compare(old, new.settings.as_ref())
         }
         Change::Workspace(change) => {
             let new = change.workspace.clone().unwrap_or_default();
             let old = state.workspaces.get(&new.name).cloned();
             let old = old.unwrap_or_else(|| workspaces::with_defaults(&new.name));
-            row.object(&new.name, "workspace", &new.name)
-                .compare(Some(&old), Some(&new))
-                .detail("")
+            row.object(&new.name, "workspace", &new.name).compare(Some(&old), Some(&new)).detail("")
         }
         Change::Suppressions(change) => suppressions(row, state, change),
         Change::AddNode(node) => row.object("", "node", &node.name).detail(&node.peer),
@@ -250,8 +234,7 @@ fn describe(row: &mut Row, state: &CatalogState, change: &Change) {
                 let state = v1::NodeState::try_from(change.state as i32).unwrap_or_default();
                 format!("node {} {}", change.node, last_word(state.as_str_name()))
             });
-            row.object("", "layout change", id)
-                .detail(nodes.collect::<Vec<_>>().join(", "))
+            row.object("", "layout change", id).detail(nodes.collect::<Vec<_>>().join(", "))
         }
         Change::ChangeProgress(progress) => {
             if let Some(stored::change_progress::Progress::State(state)) = progress.progress {
@@ -279,16 +262,12 @@ fn describe(row: &mut Row, state: &CatalogState, change: &Change) {
             Some(new) => {
                 let state = last_word(new.state().as_str_name());
                 let content = new.content.clone().unwrap_or_default();
-                let audience = if content.everyone {
-                    "the workspace"
-                } else {
-                    content.audience.as_str()
-                };
-                row.object(&new.workspace, "broadcast", &new.name)
-                    .detail(format!(
-                        "{state}: template {} to at most {} members of {audience}",
-                        content.template, new.at_most
-                    ))
+                let audience =
+                    if content.everyone { "the workspace" } else { content.audience.as_str() };
+                row.object(&new.workspace, "broadcast", &new.name).detail(format!(
+                    "{state}: template {} to at most {} members of {audience}",
+                    content.template, new.at_most
+                ))
             }
             None => row,
         },
@@ -297,12 +276,11 @@ fn describe(row: &mut Row, state: &CatalogState, change: &Change) {
         Change::AcceptRestored(accepted) => {
             let each = accepted.definitions.iter();
             let names = each.map(|one| format!("{} {}/{}", one.kind, one.workspace, one.name));
-            row.object("", "cluster", "")
-                .detail(names.collect::<Vec<_>>().join(", "))
+            row.object("", "cluster", "").detail(names.collect::<Vec<_>>().join(", "))
         }
-        Change::Level(level) => row
-            .object("", "cluster", "")
-            .detail(format!("feature level {level}")),
+        Change::Level(level) => {
+            row.object("", "cluster", "").detail(format!("feature level {level}"))
+        }
         _ => row,
     };
 }
@@ -342,15 +320,8 @@ fn suppressions<'a>(
     if let Some(first) = addresses.next()
         && addresses.all(|other| other == first)
     {
-        let name = if first.contains('@') {
-            "email"
-        } else {
-            "phone"
-        };
-        let identifier = Identifier {
-            name: name.to_owned(),
-            value: first.clone(),
-        };
+        let name = if first.contains('@') { "email" } else { "phone" };
+        let identifier = Identifier { name: name.to_owned(), value: first.clone() };
         row.0.customer = pseudonym_text(state.hooks.key(), &change.workspace, &identifier);
     }
     let (added, removed) = (change.add.len(), change.remove.len());

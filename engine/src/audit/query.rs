@@ -48,10 +48,7 @@ pub fn read(
 
 /// A row's place in its chain.
 pub fn position(row: &AuditRow) -> AuditPosition {
-    AuditPosition {
-        at: row.at,
-        number: row.number,
-    }
+    AuditPosition { at: row.at, number: row.number }
 }
 
 fn matches(filter: &AuditFilter, operation: &str, row: &AuditRow) -> bool {

@@ -63,14 +63,7 @@ pub async fn mark_shard(
         at,
         history_up_to: history.up_to(),
     };
-    Ok((
-        answer,
-        Pages {
-            history: Some(history),
-            newest: [0; 2],
-            state: Box::new(parts(export)),
-        },
-    ))
+    Ok((answer, Pages { history: Some(history), newest: [0; 2], state: Box::new(parts(export)) }))
 }
 
 /// Takes the catalog's snapshot for a backup. This node must own the catalog.
@@ -83,11 +76,7 @@ pub async fn mark_catalog(
     until: Instant,
 ) -> Result<(v1::MarkBackupResponse, Pages), String> {
     let at = confirmed_time()?;
-    let confirmed = catalog
-        .group()
-        .read_index(until)
-        .await
-        .map_err(|e| e.to_string())?;
+    let confirmed = catalog.group().read_index(until).await.map_err(|e| e.to_string())?;
     let stored = catalog.state().to_parts();
     // Read the index after the state, so that no revision in the state is higher.
     let applied = catalog.group().figures().applied_index;
@@ -123,13 +112,8 @@ pub async fn mark_catalog(
 }
 
 fn parts(mut export: Export) -> impl Iterator<Item = Result<Part, String>> + Send {
-    let entry = |Position { term, node, index }, kind, body| BackupEntry {
-        term,
-        node,
-        index,
-        kind,
-        body,
-    };
+    let entry =
+        |Position { term, node, index }, kind, body| BackupEntry { term, node, index, kind, body };
     let checkpoint = Part::Checkpoint(entry(export.at, 0, Bytes::new()));
     let entries = std::mem::take(&mut export.entries).into_iter();
     std::iter::from_fn(move || export.next_chunk().transpose())
@@ -148,9 +132,7 @@ impl Pages {
         let (mut page, mut ended) = (Vec::new(), false);
         while page.len() < PAGE_BYTES && !ended {
             let part = match &mut self.history {
-                Some(history) => history
-                    .next_piece()?
-                    .map(|piece| Part::History(piece.into())),
+                Some(history) => history.next_piece()?.map(|piece| Part::History(piece.into())),
                 None => self.state.next().transpose()?,
             };
             match part {
@@ -162,9 +144,7 @@ impl Pages {
             self.newest = history.newest();
         }
         let [continues, newest] = self.newest;
-        let data = zstd::bulk::compress(&page, LEVEL)
-            .map_err(|e| e.to_string())?
-            .into();
+        let data = zstd::bulk::compress(&page, LEVEL).map_err(|e| e.to_string())?.into();
         Ok(v1::ReadBackupResponse {
             data,
             history: is_history,

@@ -16,11 +16,7 @@ use std::sync::Arc;
 
 /// An empty shard that keeps all receipts. The restored node applies its own retention later.
 pub fn empty_shard(shard: u16, history: Arc<Store>) -> ShardMachine {
-    let keep = Keep {
-        window: Span(i64::MAX),
-        bytes: u64::MAX,
-        ended: None,
-    };
+    let keep = Keep { window: Span(i64::MAX), bytes: u64::MAX, ended: None };
     ShardMachine::new(shard, history, keep, ShardEnv::real())
 }
 
@@ -29,11 +25,8 @@ pub fn empty_shard(shard: u16, history: Arc<Store>) -> ShardMachine {
 /// # Errors
 /// The pages are damaged, out of order, or from a later release.
 pub fn take_pages(machine: &ShardMachine, pages: &[u8]) -> Result<Option<Position>, String> {
-    let position = |entry: &BackupEntry| Position {
-        term: entry.term,
-        node: entry.node,
-        index: entry.index,
-    };
+    let position =
+        |entry: &BackupEntry| Position { term: entry.term, node: entry.node, index: entry.index };
     let mut last = None;
     each_part(pages, |part| match part {
         Part::History(piece) => machine.take_history(&piece),
@@ -45,9 +38,7 @@ pub fn take_pages(machine: &ShardMachine, pages: &[u8]) -> Result<Option<Positio
             let at = *last.insert(position(&entry));
             // The state machine panics on an entry that it cannot read.
             let applied = catch_unwind(AssertUnwindSafe(|| machine.apply(at, kind, &entry.body)));
-            applied
-                .map(drop)
-                .map_err(|panic| panic_text(panic.as_ref()))
+            applied.map(drop).map_err(|panic| panic_text(panic.as_ref()))
         }
         Part::Catalog(_) | Part::CatalogAudit(_) | Part::Discarded(_) => {
             Err("found the catalog, expected a shard".to_owned())

@@ -23,10 +23,8 @@ pub fn sent_since(machine: &ShardMachine, since: Time) -> Result<Vec<RepeatedSig
     for (hash, slot) in machine.state.lock().buckets.iter() {
         let bucket = slot.open().map_err(|e| e.to_string())?;
         if bucket.is_some_and(|bucket| bucket.iter().any(|customer| customer.last_at >= since)) {
-            let records = machine
-                .history
-                .records(machine.shard, *hash, 0)
-                .map_err(|e| e.to_string())?;
+            let records =
+                machine.history.records(machine.shard, *hash, 0).map_err(|e| e.to_string())?;
             collect(&records, since, &mut sent)?;
         }
     }
@@ -43,33 +41,20 @@ fn collect(records: &[Record], since: Time, sent: &mut Vec<RepeatedSignal>) -> R
             key: decision.customer,
         };
         for part in decision.parts {
-            let key = ExecutionKey {
-                journey: part.journey,
-                instance: part.instance,
-                run: part.run,
-            };
+            let key =
+                ExecutionKey { journey: part.journey, instance: part.instance, run: part.run };
             let numbered = |number: u64| (customer.clone(), key.clone(), number);
             for event in part.events {
                 match event.what {
                     EventKind::Action(action) if action.kind.goes_to(Destination::Journeys) => {
                         owed.insert(numbered(event.number), (event.number, action));
                     }
-                    EventKind::Retried {
-                        action,
-                        new_key: true,
-                        ..
-                    } => {
-                        owed.entry(numbered(action))
-                            .and_modify(|(id, _)| *id = event.number);
+                    EventKind::Retried { action, new_key: true, .. } => {
+                        owed.entry(numbered(action)).and_modify(|(id, _)| *id = event.number);
                     }
-                    EventKind::Settled {
-                        action,
-                        outcome: ActionOutcome::Done { .. },
-                        ..
-                    } => {
-                        let done = owed
-                            .remove_entry(&numbered(action))
-                            .filter(|_| decision.at >= since);
+                    EventKind::Settled { action, outcome: ActionOutcome::Done { .. }, .. } => {
+                        let done =
+                            owed.remove_entry(&numbered(action)).filter(|_| decision.at >= since);
                         if let Some(((customer, key, number), (id, action))) = done {
                             let attempt = Attempt {
                                 priority: Default::default(),
@@ -102,9 +87,6 @@ pub fn has_arrived(history: &Store, shards: u16, sent: &RepeatedSignal) -> bool 
     let signal = sent.signal.clone().unwrap_or_default();
     Input::signal(&sent.workspace, signal.clone()).is_ok_and(|(to, _)| {
         let id = id_hash(to.hash, &signal.source, &signal.id);
-        matches!(
-            history.receipt(shard_of(to.hash, shards).0, id),
-            Ok(Some(_))
-        )
+        matches!(history.receipt(shard_of(to.hash, shards).0, id), Ok(Some(_)))
     })
 }

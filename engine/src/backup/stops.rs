@@ -31,34 +31,28 @@ pub fn snapshot(state: &CatalogState) -> Stops {
         .sending
         .all()
         .filter(|pause| !pause.only_for_hold)
-        .map(|pause| SendingPause {
-            discard: None,
-            holds_timers: false,
-            ..pause.clone()
-        });
+        .map(|pause| SendingPause { discard: None, holds_timers: false, ..pause.clone() });
     // Record a deleted workspace as paused, so that it sends nothing if a restore brings it back.
-    let deleted = state
-        .workspaces
-        .all()
-        .filter(|w| w.state() != WorkspaceState::Active)
-        .map(|workspace| SendingPause {
-            workspace: workspace.name.clone(),
-            since: workspace.deleted_at.unwrap_or_default(),
-            reason: "The workspace was deleted before the cluster was restored".to_owned(),
-            ..Default::default()
+    let deleted =
+        state.workspaces.all().filter(|w| w.state() != WorkspaceState::Active).map(|workspace| {
+            SendingPause {
+                workspace: workspace.name.clone(),
+                since: workspace.deleted_at.unwrap_or_default(),
+                reason: "The workspace was deleted before the cluster was restored".to_owned(),
+                ..Default::default()
+            }
         });
-    let journeys = state
-        .journeys
-        .values()
-        .filter(|j| state_from(j.state) != JourneyState::Active)
-        .map(|journey| SetJourneyState {
-            workspace: journey.workspace.clone(),
-            journey: journey.journey.clone(),
-            state: journey.state,
-            entries_wait: journey.entries_wait,
-            deleted: journey.deleted,
-            ..Default::default()
-        });
+    let journeys =
+        state.journeys.values().filter(|j| state_from(j.state) != JourneyState::Active).map(
+            |journey| SetJourneyState {
+                workspace: journey.workspace.clone(),
+                journey: journey.journey.clone(),
+                state: journey.state,
+                entries_wait: journey.entries_wait,
+                deleted: journey.deleted,
+                ..Default::default()
+            },
+        );
     let streams = state.event_streams.all().map(|stream| CatalogEventStream {
         workspace: stream.workspace.clone(),
         name: stream.name.clone(),
@@ -73,11 +67,7 @@ pub fn snapshot(state: &CatalogState) -> Stops {
         pauses: pauses.chain(deleted).collect(),
         journeys: journeys.collect(),
         event_streams: streams.collect(),
-        broadcasts: state
-            .broadcasts
-            .all()
-            .map(|b| CatalogBroadcast::clone(b))
-            .collect(),
+        broadcasts: state.broadcasts.all().map(|b| CatalogBroadcast::clone(b)).collect(),
         hooks,
         access: Some(access::snapshot(&state.access)),
         ..Default::default()
@@ -96,15 +86,9 @@ pub fn snapshot(state: &CatalogState) -> Stops {
 pub fn apply(catalog: &mut Catalog, stops: Stops, info: &mut RestoreInfo) {
     pause(catalog, &stops, &mut info.carried);
     let backup = state_of(catalog);
-    restrictions::apply(
-        catalog,
-        &backup.workspace_names(),
-        &stops,
-        &mut info.carried,
-    );
+    restrictions::apply(catalog, &backup.workspace_names(), &stops, &mut info.carried);
     for later in stops.broadcasts {
-        info.carried
-            .extend(keep_broadcast(&mut catalog.broadcasts, later));
+        info.carried.extend(keep_broadcast(&mut catalog.broadcasts, later));
     }
     for hook in &mut catalog.hooks {
         let subject = format!("hook {} in workspace {}", hook.name, hook.workspace);
@@ -114,9 +98,7 @@ pub fn apply(catalog: &mut Catalog, stops: Stops, info: &mut RestoreInfo) {
             None => {
                 (hook.generation, hook.old_until) =
                     (hook.generation.wrapping_add(UNUSED_GENERATION), 0);
-                info.carried.push(format!(
-                    "{subject} was deleted, so it is back with another URL"
-                ));
+                info.carried.push(format!("{subject} was deleted, so it is back with another URL"));
             }
             Some(later) if later.generation == hook.generation => {}
             Some(later) => {
@@ -142,10 +124,7 @@ pub fn apply(catalog: &mut Catalog, stops: Stops, info: &mut RestoreInfo) {
 
 /// The state of a stored catalog, without suppressions and erasures.
 fn state_of(catalog: &Catalog) -> CatalogState {
-    CatalogState::from_parts(CatalogParts {
-        rest: catalog.clone(),
-        ..Default::default()
-    })
+    CatalogState::from_parts(CatalogParts { rest: catalog.clone(), ..Default::default() })
 }
 
 fn pause(catalog: &mut Catalog, stops: &Stops, carried: &mut Vec<String>) {
@@ -157,21 +136,13 @@ fn pause(catalog: &mut Catalog, stops: &Stops, carried: &mut Vec<String>) {
         if pauses.iter().all(|own| own.workspace != later.workspace)
             && !catalog.workspaces.iter().any(is_closed)
         {
-            pauses.push(SendingPause {
-                revision: catalog.position,
-                ..later.clone()
-            });
-            carried.push(format!(
-                "sending was paused in {}",
-                describe(&later.workspace)
-            ));
+            pauses.push(SendingPause { revision: catalog.position, ..later.clone() });
+            carried.push(format!("sending was paused in {}", describe(&later.workspace)));
         }
     }
     for journey in catalog.journeys.iter_mut().filter(|j| !j.deleted) {
-        let is_running = matches!(
-            state_from(journey.state),
-            JourneyState::Active | JourneyState::Draining
-        );
+        let is_running =
+            matches!(state_from(journey.state), JourneyState::Active | JourneyState::Draining);
         let later = stops
             .journeys
             .iter()
@@ -211,9 +182,7 @@ fn pause(catalog: &mut Catalog, stops: &Stops, carried: &mut Vec<String>) {
 
 /// Updates or adds the record of a broadcast. The restore then closes it if it has ended, and pauses it otherwise.
 fn keep_broadcast(all: &mut Vec<CatalogBroadcast>, later: CatalogBroadcast) -> Option<String> {
-    let known = all
-        .iter()
-        .position(|b| b.workspace == later.workspace && b.name == later.name);
+    let known = all.iter().position(|b| b.workspace == later.workspace && b.name == later.name);
     if known.is_some_and(|place| all[place].ended_at.is_some()) {
         return None;
     }
@@ -232,10 +201,7 @@ fn keep_broadcast(all: &mut Vec<CatalogBroadcast>, later: CatalogBroadcast) -> O
         }
         (None, 0) => return None,
     };
-    let text = format!(
-        "broadcast {} in workspace {} {what}",
-        later.name, later.workspace
-    );
+    let text = format!("broadcast {} in workspace {} {what}", later.name, later.workspace);
     // Keep the backup's batch number and drop the later counts, because the restored shards know nothing of later progress.
     let batch = known.map_or(0, |place| all.remove(place).batch);
     all.push(CatalogBroadcast {

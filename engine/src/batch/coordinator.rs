@@ -206,18 +206,12 @@ fn enrolment_failure(batch: &CatalogBatch, state: &CatalogState, total: u64) -> 
     let enrol = enrolment(batch)?;
     let broadcast = state.broadcasts.get(&batch.workspace, &enrol.broadcast);
     let recipients = Recipients::new(&enrol.audience, broadcast.map(|broadcast| &**broadcast));
-    if let Some(audience) = recipients
-        .audiences()
-        .find(|name| state.audiences.get(&batch.workspace, name).is_none())
+    if let Some(audience) =
+        recipients.audiences().find(|name| state.audiences.get(&batch.workspace, name).is_none())
     {
         return Some(format!("audience {audience} has been deleted"));
     }
-    excess(
-        &recipients.name(),
-        total,
-        enrol.at_most,
-        state.cluster.level,
-    )
+    excess(&recipients.name(), total, enrol.at_most, state.cluster.level)
 }
 
 /// Returns an error message if `members` exceeds the user's `at_most`, or the limit that applies until the cluster's upgrade is
@@ -245,11 +239,8 @@ pub async fn finish(cluster: &dyn Cluster) -> bool {
         if finished.is_empty() {
             break;
         }
-        let request = BatchRequest {
-            shard: shard.into(),
-            batch: 0,
-            step: Some(Step::Progress(true)),
-        };
+        let request =
+            BatchRequest { shard: shard.into(), batch: 0, step: Some(Step::Progress(true)) };
         let Ok(answer) = cluster.ask(request, limits::DEADLINE).await else {
             return true;
         };
@@ -317,10 +308,7 @@ mod tests {
     #[test]
     fn a_batch_is_listed_while_another_compares_addresses() {
         let turns = Mutex::new(());
-        let batch = |number: u64| CatalogBatch {
-            number,
-            ..CatalogBatch::default()
-        };
+        let batch = |number: u64| CatalogBatch { number, ..CatalogBatch::default() };
         let mut large = Box::pin(make_list(&Scanning, batch(1), &turns));
         assert_eq!(large.as_mut().now_or_never(), None);
         let small = make_list(&Scanning, batch(2), &turns);

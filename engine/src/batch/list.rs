@@ -29,21 +29,13 @@ impl Entry {
     /// The entry for an audience member who is to be enrolled. They have no execution yet, so the execution ID is a placeholder
     /// that identifies their record.
     pub fn member(record: u64) -> Entry {
-        let execution = ExecutionId {
-            customer: record,
-            slot: 0,
-            run: 1,
-        };
+        let execution = ExecutionId { customer: record, slot: 0, run: 1 };
         Entry { record, execution }
     }
 }
 
 fn entry_bytes(head: &BatchListHead) -> usize {
-    if head.compact {
-        COMPACT_BYTES
-    } else {
-        ENTRY_BYTES
-    }
+    if head.compact { COMPACT_BYTES } else { ENTRY_BYTES }
 }
 
 /// The size of a list's entries and results.
@@ -119,9 +111,7 @@ impl List {
         let mut offset = from % PAGE_ENTRIES * size;
         let pages = self.pages.iter().skip(from / PAGE_ENTRIES);
         let pages = pages.filter_map(move |page| page.get(std::mem::take(&mut offset)..));
-        pages
-            .flat_map(move |page| page.chunks_exact(size))
-            .map(decode)
+        pages.flat_map(move |page| page.chunks_exact(size)).map(decode)
     }
 
     /// The outcome of the entry at an index, and the reason for it.
@@ -141,19 +131,10 @@ impl List {
             let mut entries = page.chunks_exact(entry_bytes(&self.head));
             entries.next_back().is_some_and(is_before)
         });
-        let within = self
-            .pages
-            .get(page)
-            .map_or(0, |page| match self.head.compact {
-                true => page
-                    .as_chunks::<COMPACT_BYTES>()
-                    .0
-                    .partition_point(|bytes| is_before(bytes)),
-                false => page
-                    .as_chunks::<ENTRY_BYTES>()
-                    .0
-                    .partition_point(|bytes| is_before(bytes)),
-            });
+        let within = self.pages.get(page).map_or(0, |page| match self.head.compact {
+            true => page.as_chunks::<COMPACT_BYTES>().0.partition_point(|bytes| is_before(bytes)),
+            false => page.as_chunks::<ENTRY_BYTES>().0.partition_point(|bytes| is_before(bytes)),
+        });
         page * PAGE_ENTRIES + within
     }
 
@@ -175,10 +156,7 @@ impl List {
     fn add_page(&mut self, page: stored::BatchPage) {
         let head = page.head.unwrap_or_default();
         if page.number == 0 && head.attempt > self.head.attempt {
-            *self = List {
-                head,
-                ..List::default()
-            };
+            *self = List { head, ..List::default() };
         }
         if head == self.head && page.number == self.pages.len() as u64 {
             // Copy the page, because a slice would keep the log entry's whole buffer alive.
@@ -196,10 +174,8 @@ impl List {
         }
         let rest = self.total().saturating_sub(results.len());
         if new.cancel_rest && rest > 0 {
-            let cancelled = BatchVerdict {
-                outcome: BatchOutcome::Cancelled.into(),
-                reason: String::new(),
-            };
+            let cancelled =
+                BatchVerdict { outcome: BatchOutcome::Cancelled.into(), reason: String::new() };
             let number = self.count(cancelled, rest as u64);
             results.resize(self.total(), number);
         }
@@ -308,14 +284,7 @@ mod tests {
 
     fn entry(n: usize) -> Entry {
         let (customer, slot, run) = (n as u64, 7, 1);
-        Entry {
-            record: customer + 1,
-            execution: ExecutionId {
-                customer,
-                slot,
-                run,
-            },
-        }
+        Entry { record: customer + 1, execution: ExecutionId { customer, slot, run } }
     }
 
     fn apply(lists: &mut Lists, step: Step) {
@@ -324,13 +293,8 @@ mod tests {
     }
 
     fn pages(attempt: u64, scan: u64, total: usize) -> Vec<Step> {
-        let head = BatchListHead {
-            attempt,
-            scan,
-            merge_steps: 0,
-            compact: false,
-            total: total as u64,
-        };
+        let head =
+            BatchListHead { attempt, scan, merge_steps: 0, compact: false, total: total as u64 };
         let entries: Vec<Entry> = (0..total).map(entry).collect();
         let page = |(number, entries)| {
             Step::Page(stored::BatchPage {
@@ -364,12 +328,7 @@ mod tests {
             apply(&mut lists, page);
         }
         let verdict = |n: usize| BatchVerdict {
-            outcome: [
-                BatchOutcome::Done,
-                BatchOutcome::Done,
-                BatchOutcome::Skipped,
-            ][n % 3]
-                .into(),
+            outcome: [BatchOutcome::Done, BatchOutcome::Done, BatchOutcome::Skipped][n % 3].into(),
             reason: String::new(),
         };
         let results = stored::BatchResults {
@@ -383,52 +342,29 @@ mod tests {
             assert_eq!(list.is_done(entry(n)), n < 8_500 && n % 3 != 2, "{n}");
         }
         let execution = entry(1).execution;
-        assert!(!list.is_done(Entry {
-            execution,
-            ..entry(0)
-        }));
+        assert!(!list.is_done(Entry { execution, ..entry(0) }));
     }
 
     #[test]
     fn a_compact_list_holds_millions_of_members_and_its_choices() {
-        let head = BatchListHead {
-            attempt: 2,
-            total: 2_500_000,
-            compact: true,
-            ..Default::default()
-        };
+        let head =
+            BatchListHead { attempt: 2, total: 2_500_000, compact: true, ..Default::default() };
         assert!(size(&head) <= crate::limits::BATCH_SHARD_BYTES);
         let members = Vec::from_iter((0..head.total).map(|n| Entry::member(2 * n)));
         let mut lists = Lists::default();
         for (number, page) in (0..).zip(members.chunks(PAGE_ENTRIES)) {
             let (entries, head) = (encode(&head, page), Some(head));
-            apply(
-                &mut lists,
-                Step::Page(stored::BatchPage {
-                    head,
-                    number,
-                    entries,
-                }),
-            );
+            apply(&mut lists, Step::Page(stored::BatchPage { head, number, entries }));
         }
         for (attempt, records) in [(1, vec![2]), (2, vec![4, 8]), (2, vec![8])] {
-            apply(
-                &mut lists,
-                Step::Duplicates(stored::BatchDuplicates { attempt, records }),
-            );
+            apply(&mut lists, Step::Duplicates(stored::BatchDuplicates { attempt, records }));
         }
         let lists = Lists::from_stored(lists.to_stored());
         let list = lists.get(1).unwrap();
         assert!(list.is_complete() && list.choices.iter().eq(&[4, 8]));
-        assert!(
-            list.entries(2_490_000)
-                .eq(members[2_490_000..].iter().copied())
-        );
+        assert!(list.entries(2_490_000).eq(members[2_490_000..].iter().copied()));
         for record in [0, 1, 8_190, 8_191, 8_192, 4_999_998, 5_000_000] {
-            assert_eq!(
-                list.has_record(record),
-                record % 2 == 0 && record < 5_000_000
-            );
+            assert_eq!(list.has_record(record), record % 2 == 0 && record < 5_000_000);
         }
     }
 
@@ -441,12 +377,7 @@ mod tests {
             reason: format!("reason {n}"),
         };
         let results = |from, verdicts, cancel_rest| {
-            Step::Results(stored::BatchResults {
-                attempt: 1,
-                from,
-                verdicts,
-                cancel_rest,
-            })
+            Step::Results(stored::BatchResults { attempt: 1, from, verdicts, cancel_rest })
         };
         let first = results(0, (0..300).map(refused).collect(), false);
         apply(&mut lists, first.clone());

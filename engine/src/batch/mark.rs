@@ -11,11 +11,8 @@ use sojourn_journey::customer::Customer;
 use sojourn_journey::identifier::ExecutionId;
 use sojourn_proto::v1::BatchOutcome;
 
-const OUTCOMES: [BatchOutcome; 3] = [
-    BatchOutcome::Done,
-    BatchOutcome::Skipped,
-    BatchOutcome::Refused,
-];
+const OUTCOMES: [BatchOutcome; 3] =
+    [BatchOutcome::Done, BatchOutcome::Skipped, BatchOutcome::Refused];
 const OUTCOME_MASK: u64 = 0b11;
 /// The first batch number that does not fit in a mark.
 const BATCH_LIMIT: u64 = 1 << 28;
@@ -63,10 +60,7 @@ pub(crate) fn pass_on(customer: &mut Customer, from: ExecutionId, to: ExecutionI
         let [old, new] = [from, to].map(|id| Subject::execution(mark >> MARK_SHIFT, id));
         (mark == old.mark(BatchOutcome::Done) || mark == old.reached()).then(|| new.reached())
     });
-    let passed = Activity {
-        batches: marks.collect(),
-        ..Activity::default()
-    };
+    let passed = Activity { batches: marks.collect(), ..Activity::default() };
     customer.activity.merge(&passed);
 }
 
@@ -84,13 +78,10 @@ pub fn was_changed_by(
     batches.any(|&batch| {
         let subject = Subject::execution(batch, execution);
         let marks = [subject.mark(BatchOutcome::Done), subject.reached()];
-        marks
-            .iter()
-            .any(|mark| customer.activity.batches.contains(mark))
-            || {
-                let state = context.state.lock();
-                let list = state.batches.get(batch);
-                list.is_some_and(|list| list.is_done(Entry { record, execution }))
-            }
+        marks.iter().any(|mark| customer.activity.batches.contains(mark)) || {
+            let state = context.state.lock();
+            let list = state.batches.get(batch);
+            list.is_some_and(|list| list.is_done(Entry { record, execution }))
+        }
     })
 }

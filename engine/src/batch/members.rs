@@ -63,11 +63,7 @@ pub fn visit(
     until: Instant,
     mut visit: impl FnMut(u64, &CustomerState, Choice) -> Result<(), ReadError>,
 ) -> Result<Option<u64>, String> {
-    let page = if recipients.is_resend() {
-        HISTORY_PAGE
-    } else {
-        PAGE
-    };
+    let page = if recipients.is_resend() { HISTORY_PAGE } else { PAGE };
     loop {
         let now = context.env.clock.now();
         let scanned = audience::scan(context, workspace, from, page, &mut |hash, record| {
@@ -101,10 +97,7 @@ pub(super) fn list(
     let records = context.listings.advance(batch, revision, scan)?;
     let records = records.ok_or("its members are still being listed")?;
     if ready_revision(context, workspace, recipients)? != revision {
-        return Err(format!(
-            "{} was edited during the listing",
-            recipients.name()
-        ));
+        return Err(format!("{} was edited during the listing", recipients.name()));
     }
     Ok(records.into_iter().map(Entry::member).collect())
 }

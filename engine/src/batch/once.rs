@@ -75,10 +75,7 @@ pub(super) fn follows_up(
     }
     let mut names = saved.audience.when.negated_texts().into_iter();
     names.any(|name| match of_journey(name) {
-        Some(name) => space
-            .broadcasts
-            .get(name)
-            .is_some_and(|one| has_entered(one, customer)),
+        Some(name) => space.broadcasts.get(name).is_some_and(|one| has_entered(one, customer)),
         None => space.broadcasts.values().any(|one| {
             one.content.iter().any(|content| content.template == name) && has_entered(one, customer)
         }),
@@ -104,11 +101,7 @@ pub fn choose(reviews: Vec<BatchAnswer>) -> Vec<Vec<u64>> {
     for sharing in members.chunk_by(|a, b| a.0 >> 2 == b.0 >> 2) {
         let mut is_taken = sharing.iter().any(|one| one.0 & BARRED == BARRED);
         for &(address, record, shard) in sharing.iter().filter(|one| one.0 & BARRED != BARRED) {
-            choices[shard].push(if is_taken {
-                record
-            } else {
-                claim(record, address)
-            });
+            choices[shard].push(if is_taken { record } else { claim(record, address) });
             is_taken = true;
         }
     }
@@ -120,14 +113,9 @@ pub fn surplus(mut addresses: Vec<u64>) -> usize {
     addresses.sort_unstable();
     let of_address = |sharing: &[u64]| {
         let reached = sharing.iter().filter(|one| **one & 1 == 0).count();
-        reached.saturating_sub(usize::from(
-            sharing.iter().all(|one| one & BARRED != BARRED),
-        ))
+        reached.saturating_sub(usize::from(sharing.iter().all(|one| one & BARRED != BARRED)))
     };
-    addresses
-        .chunk_by(|a, b| a >> 2 == b >> 2)
-        .map(of_address)
-        .sum()
+    addresses.chunk_by(|a, b| a >> 2 == b >> 2).map(of_address).sum()
 }
 
 /// Why a record must not enter the broadcast: another record was chosen for its address, or its address has changed since.

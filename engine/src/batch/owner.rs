@@ -64,9 +64,7 @@ pub async fn answer(
             wait_for_batch(context, batch, until).await?;
             let (reader, wanted) = (context.clone(), *wanted);
             let executor = &context.env.executor;
-            return executor
-                .blocking(move || results(&reader, batch, wanted))
-                .await?;
+            return executor.blocking(move || results(&reader, batch, wanted)).await?;
         }
     }
     Ok(answer)
@@ -75,10 +73,7 @@ pub async fn answer(
 async fn wait_for_batch(context: &ShardContext, batch: u64, until: Instant) -> Result<(), String> {
     let mut views = context.decides_with();
     while context.view().batches.last() < batch {
-        if !matches!(
-            tokio::time::timeout_at(until, views.changed()).await,
-            Ok(Ok(()))
-        ) {
+        if !matches!(tokio::time::timeout_at(until, views.changed()).await, Ok(Ok(()))) {
             return Err("it has not received the batch yet".to_owned());
         }
     }
@@ -115,11 +110,7 @@ fn full_size(view: &View, batch: u64, head: &stored::BatchListHead) -> usize {
         let broadcast = space.broadcasts.get(&enrolment(batch)?.broadcast)?;
         Some(once::is_once_per_address(broadcast))
     });
-    let choices = if is_once == Some(true) {
-        head.total as usize
-    } else {
-        0
-    };
+    let choices = if is_once == Some(true) { head.total as usize } else { 0 };
     list::size(head) + choices * size_of::<u64>()
 }
 
@@ -135,9 +126,7 @@ async fn make_list(
     let (snapshot, merge_steps, others) = {
         let state = context.state.lock();
         let others = state.batches.iter().filter(|(other, _)| *other != batch);
-        let others: usize = others
-            .map(|(other, list)| full_size(&view, other, &list.head))
-            .sum();
+        let others: usize = others.map(|(other, list)| full_size(&view, other, &list.head)).sum();
         (Snapshot::of(&state), state.merge_steps, others)
     };
     if wanted.paused {
@@ -147,12 +136,7 @@ async fn make_list(
         let _turn = scans.acquire().await;
         select(shard, batch, snapshot, &wanted.moving, until).await?
     };
-    let is_enrolment = context
-        .view()
-        .batches
-        .get(batch)
-        .and_then(enrolment)
-        .is_some();
+    let is_enrolment = context.view().batches.get(batch).and_then(enrolment).is_some();
     let head = stored::BatchListHead {
         attempt: wanted.attempt,
         scan: Rng.draw(),
@@ -172,10 +156,7 @@ async fn make_list(
         let page = stored::BatchPage {
             head: Some(head),
             number: (start / PAGE_ENTRIES) as u64,
-            entries: list::encode(
-                &head,
-                &entries[start..entries.len().min(start + PAGE_ENTRIES)],
-            ),
+            entries: list::encode(&head, &entries[start..entries.len().min(start + PAGE_ENTRIES)]),
         };
         commit(shard, batch, batch_step::Step::Page(page)).await?;
     }
@@ -205,10 +186,8 @@ async fn select(
     let selection = selection.ok_or("its owner cannot read the batch")?;
     // During a merge, several records can hold the same execution. Every shard builds this map from the same input, so the
     // execution is listed under only one of them.
-    let holders: HashMap<ExecutionId, u64> = moving
-        .iter()
-        .filter_map(|one| Some((one.execution.parse().ok()?, one.record)))
-        .collect();
+    let holders: HashMap<ExecutionId, u64> =
+        moving.iter().filter_map(|one| Some((one.execution.parse().ok()?, one.record))).collect();
     let scan = move || {
         if let Operation::Enrol(enrol) = &selection.operation {
             // Stop before the deadline, so that the coordinator gets "still being listed" for the batch's status rather than a

@@ -49,22 +49,12 @@ impl<'a> From<&'a BroadcastContent> for Recipients<'a> {
 
 impl<'a> Recipients<'a> {
     pub fn of(broadcast: &'a CatalogBroadcast) -> Self {
-        broadcast
-            .content
-            .as_ref()
-            .map(Self::from)
-            .unwrap_or_default()
+        broadcast.content.as_ref().map(Self::from).unwrap_or_default()
     }
 
     /// The recipients of a broadcast or, without one, the members of an audience.
     pub fn new(audience: &'a str, broadcast: Option<&'a CatalogBroadcast>) -> Self {
-        broadcast.map_or(
-            Recipients {
-                audience,
-                ..Self::default()
-            },
-            Self::of,
-        )
+        broadcast.map_or(Recipients { audience, ..Self::default() }, Self::of)
     }
 
     pub(crate) fn of_batch(space: &'a WorkspaceView, enrol: &'a Enrol) -> Self {
@@ -75,8 +65,7 @@ impl<'a> Recipients<'a> {
     /// The audiences that are included or excluded.
     pub fn audiences(self) -> impl Iterator<Item = &'a str> {
         let own = (!self.everyone).then_some(self.audience);
-        own.into_iter()
-            .chain(self.exclude.iter().map(String::as_str))
+        own.into_iter().chain(self.exclude.iter().map(String::as_str))
     }
 
     /// Whether the list is exactly an audience, whose size is known without a scan.
@@ -102,9 +91,7 @@ impl<'a> Recipients<'a> {
 
     /// Whether a customer is in an excluded audience. They are listed anyway, so that the results say why they got nothing.
     pub fn excludes(self, customer: &Customer, now: Time) -> bool {
-        self.exclude
-            .iter()
-            .any(|name| customer.audiences.is_member(Key::of(name), now))
+        self.exclude.iter().any(|name| customer.audiences.is_member(Key::of(name), now))
     }
 
     /// Whether this is a resend, for which each customer's history must be read.
@@ -120,10 +107,8 @@ impl<'a> Recipients<'a> {
         record: &CustomerState,
         now: Time,
     ) -> Result<Choice, ReadError> {
-        let mut choice = Choice {
-            is_listed: self.is_member(&record.customer, now),
-            bars_address: false,
-        };
+        let mut choice =
+            Choice { is_listed: self.is_member(&record.customer, now), bars_address: false };
         let view = shard.view();
         let space = view.workspace_or_empty(&record.workspace);
         // A customer who opened the original blocks a resend to their address, even after leaving the audience.
@@ -151,9 +136,7 @@ impl<'a> Recipients<'a> {
             return Ok(true);
         }
         let events = all_events(shard, workspace, customer).await?;
-        Ok(self
-            .by_messages(shard.view().workspace_or_empty(workspace), events)
-            .is_listed)
+        Ok(self.by_messages(shard.view().workspace_or_empty(workspace), events).is_listed)
     }
 
     /// Decides from a customer's message events whether they get a resend. They do if the original was delivered, and they have
@@ -175,10 +158,7 @@ impl<'a> Recipients<'a> {
         let was_delivered = messages
             .iter()
             .any(|one| one.journey == original && one.status() == MessageStatus::Sent);
-        Choice {
-            is_listed: was_delivered && !has_read,
-            bars_address: has_read,
-        }
+        Choice { is_listed: was_delivered && !has_read, bars_address: has_read }
     }
 }
 
@@ -194,11 +174,7 @@ fn stored_events(
     }
     let (mut events, mut next) = (Vec::new(), Some(0));
     while let Some(from) = next {
-        let request = PastRequest {
-            messages: true,
-            from,
-            ..PastRequest::default()
-        };
+        let request = PastRequest { messages: true, from, ..PastRequest::default() };
         let page = page::read(shard, hash, record, &request)?;
         events.extend(page.messages);
         next = page.next;

@@ -20,10 +20,7 @@ pub fn pause(stored: Option<CatalogBatches>, shards: &[Lists]) -> Option<Catalog
         if has_ended(batch) && pending == Some(0) {
             continue;
         }
-        let was_cancelled = matches!(
-            batch.state(),
-            BatchState::Cancelling | BatchState::Cancelled
-        );
+        let was_cancelled = matches!(batch.state(), BatchState::Cancelling | BatchState::Cancelled);
         if was_cancelled && pending.is_none() {
             batch.set_state(BatchState::Cancelled);
             batch.ended_at.get_or_insert(batch.created_at);

@@ -129,11 +129,7 @@ impl Schedule {
     fn new(shard: u16, batch: &CatalogBatch, list: &List) -> Schedule {
         let seconds = batch.total() as f64 / f64::from(batch.rate.max(1));
         let interval = Duration::from_secs_f64(seconds / list.total().max(1) as f64);
-        let mut schedule = Schedule {
-            rate: batch.rate,
-            interval,
-            next: Instant::now(),
-        };
+        let mut schedule = Schedule { rate: batch.rate, interval, next: Instant::now() };
         // Multiples of the golden ratio spread any number of shards evenly, so that they do not all send at once.
         let phase = (f64::from(shard) * 0.618_034).fract();
         schedule.next += (interval * schedule.group()).mul_f64(phase);
@@ -203,11 +199,7 @@ async fn wait_unless_changed(shard: &Shard, batch: &CatalogBatch, until: Instant
             return false;
         }
         let is_due = until <= Instant::now();
-        if is_due
-            || tokio::time::timeout_at(until, views.changed())
-                .await
-                .is_err()
-        {
+        if is_due || tokio::time::timeout_at(until, views.changed()).await.is_err() {
             return true;
         }
     }
@@ -299,11 +291,7 @@ mod tests {
     async fn commands_go_in_full_groups_and_keep_the_rate() {
         for (per_second, group) in [(0.2, 1), (5.0, 1), (62.5, 15), (700.0, 16), (6_250.0, 16)] {
             let (start, interval) = (Instant::now(), Duration::from_secs_f64(1.0 / per_second));
-            let mut schedule = Schedule {
-                rate: 1,
-                interval,
-                next: start,
-            };
+            let mut schedule = Schedule { rate: 1, interval, next: start };
             let pages = [schedule.next_page(), schedule.next_page()];
             assert!(pages.iter().all(|page| (1..=PAGE).contains(&page.len())));
             let times = pages.concat();

@@ -41,15 +41,11 @@ impl Operation {
         Operation::Command(match operation {
             Wire::Hold(_) => CommandKind::Hold,
             Wire::Resume(_) => CommandKind::Resume,
-            Wire::Stop(stop) => CommandKind::Stop {
-                outcome: stop.outcome,
-            },
+            Wire::Stop(stop) => CommandKind::Stop { outcome: stop.outcome },
             Wire::Override(batch_operation::Override { to, run_actions }) => {
                 CommandKind::Override { to, run_actions }
             }
-            Wire::Retry(retry) => CommandKind::RetryFailed {
-                new_key: retry.new_key,
-            },
+            Wire::Retry(retry) => CommandKind::RetryFailed { new_key: retry.new_key },
             Wire::Skip(_) => CommandKind::SkipFailed,
             Wire::Migrate(migration) => CommandKind::Migrate(Box::new(migration_from(&migration))),
             Wire::Signal(signal) => return Operation::Signal(signal),
@@ -152,9 +148,7 @@ impl Selection {
         let matches = self.criteria.execution(e)
             && (self.executions.is_empty() || self.executions.contains(&e.id(&self.workspace)))
             && (self.customers.is_empty() || identifiers.any(is_named))
-            && self
-                .criteria
-                .customer(customer, e, view.version_of(&self.workspace, e), now);
+            && self.criteria.customer(customer, e, view.version_of(&self.workspace, e), now);
         (!matches).then_some("it no longer matches the filter")
     }
 

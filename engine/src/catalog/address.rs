@@ -43,10 +43,7 @@ impl Recipients {
         let is_one = whole.is_some() && text.matches('@').count() < 2;
         // Imported numbers often end in white space, which appears as an escape sequence in JSON. Turn it back into white
         // space.
-        let text = text
-            .replace("\\n", "\n")
-            .replace("\\r", " ")
-            .replace("\\t", " ");
+        let text = text.replace("\\n", "\n").replace("\\r", " ").replace("\\t", " ");
         let parts = text.split(|c| !is_one && ",;|\"[]{}<>\n".contains(c));
         for part in parts.map(str::trim) {
             let emails = part.split(|c: char| !is_one && c.is_whitespace());
@@ -67,19 +64,13 @@ impl Recipients {
 }
 
 fn email(text: &str) -> Option<String> {
-    let bare = match text
-        .strip_suffix('>')
-        .and_then(|rest| rest.rsplit_once('<'))
-    {
+    let bare = match text.strip_suffix('>').and_then(|rest| rest.rsplit_once('<')) {
         Some((_name, bare)) => bare,
         None => text,
     };
     // Lower case and NFC, like a customer's `email` identifier.
     let bare = Identifier::new("email", bare).ok()?.value;
-    let (local, domain) = bare
-        .strip_prefix("mailto:")
-        .unwrap_or(&bare)
-        .rsplit_once('@')?;
+    let (local, domain) = bare.strip_prefix("mailto:").unwrap_or(&bare).rsplit_once('@')?;
     let quoted = local.len() > 2 && local.starts_with('"') && local.ends_with('"');
     let stray = |c: char| c.is_whitespace() || "@,;<>".contains(c);
     if local.is_empty() || (!quoted && local.contains(stray)) {
@@ -110,15 +101,9 @@ mod tests {
         ] {
             assert_eq!(normalize(text).as_deref(), Ok(expected), "{text}");
         }
-        for text in [
-            "",
-            "ann",
-            "@example.org",
-            "ann@",
-            "a@x.org, b@x.org",
-            "ann@x.org/path",
-            "12345",
-        ] {
+        for text in
+            ["", "ann", "@example.org", "ann@", "a@x.org, b@x.org", "ann@x.org/path", "12345"]
+        {
             assert!(normalize(text).is_err(), "{text}");
         }
     }
@@ -127,10 +112,7 @@ mod tests {
     fn every_address_in_a_list_of_recipients_is_found() {
         for (text, expected) in [
             ("Ann <a@x.org>, Bo <b@x.org>", "a@x.org b@x.org"),
-            (
-                r#"[{"email":"A@x.org"},"+1 500 555 0101"]"#,
-                "+15005550101 a@x.org",
-            ),
+            (r#"[{"email":"A@x.org"},"+1 500 555 0101"]"#, "+15005550101 a@x.org"),
             ("15005550101;15005550102", "15005550101 15005550102"),
             ("15005550101@c.us", "15005550101 15005550101@c.us"),
             ("ExponentPushToken[x15005550101]", ""),

@@ -13,10 +13,7 @@ impl Alerts {
     /// A workspace's record, which is empty if nothing has been stored.
     pub fn of(&self, workspace: &str) -> Arc<WorkspaceAlerts> {
         self.0.get(workspace).cloned().unwrap_or_else(|| {
-            Arc::new(WorkspaceAlerts {
-                workspace: workspace.to_owned(),
-                ..Default::default()
-            })
+            Arc::new(WorkspaceAlerts { workspace: workspace.to_owned(), ..Default::default() })
         })
     }
 

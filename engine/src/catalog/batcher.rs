@@ -47,10 +47,7 @@ pub struct Backlog<T, R> {
 
 impl<T, R> Default for Batcher<T, R> {
     fn default() -> Self {
-        Batcher(Arc::new(Mutex::new(Queue {
-            waiting: VecDeque::new(),
-            is_served: false,
-        })))
+        Batcher(Arc::new(Mutex::new(Queue { waiting: VecDeque::new(), is_served: false })))
     }
 }
 
@@ -74,18 +71,11 @@ impl<T, R> Batcher<T, R> {
             if queue.waiting.len() >= WAITING_REQUESTS {
                 return Err(Unanswered::Full);
             }
-            queue.waiting.push_back(Waiter {
-                request,
-                until,
-                response,
-            });
+            queue.waiting.push_back(Waiter { request, until, response });
             std::mem::replace(&mut queue.is_served, true)
         };
         if !was_served {
-            tokio::spawn(serve(Backlog {
-                queue: self.0.clone(),
-                is_finished: false,
-            }));
+            tokio::spawn(serve(Backlog { queue: self.0.clone(), is_finished: false }));
         }
         match tokio::time::timeout_at(until, responded).await {
             Ok(Ok(response)) => Ok(response),
@@ -176,20 +166,9 @@ mod tests {
         let (batcher, now) = (Batcher::default(), Instant::now());
         let ask = |n, seconds| batcher.submit(n, now + Duration::from_secs(seconds), serve);
         assert_eq!(ask(9, 600).now_or_never(), None);
-        let asked = [
-            ask(1, 600),
-            ask(2, 600),
-            ask(3, 0),
-            ask(5, 600),
-            ask(7, 600),
-        ];
-        let expected = [
-            Ok(vec![1, 5]),
-            Ok(vec![2]),
-            Err(Unanswered::TimedOut),
-            Ok(vec![1, 5]),
-            Ok(vec![7]),
-        ];
+        let asked = [ask(1, 600), ask(2, 600), ask(3, 0), ask(5, 600), ask(7, 600)];
+        let expected =
+            [Ok(vec![1, 5]), Ok(vec![2]), Err(Unanswered::TimedOut), Ok(vec![1, 5]), Ok(vec![7])];
         assert_eq!(futures::future::join_all(asked).await, expected);
         assert_eq!(ask(4, 600).await, Ok(vec![4]));
     }

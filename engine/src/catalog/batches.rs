@@ -34,10 +34,8 @@ pub fn enrolment(batch: &CatalogBatch) -> Option<&Enrol> {
 
 /// The initial record of a batch that enrols an audience. Its filter serves only to prevent the journey from being deleted.
 pub fn enrolling(workspace: &str, enrol: Enrol, now: Time) -> CatalogBatch {
-    let filter = ExecutionFilter {
-        journeys: vec![enrol.journey.clone()],
-        ..ExecutionFilter::default()
-    };
+    let filter =
+        ExecutionFilter { journeys: vec![enrol.journey.clone()], ..ExecutionFilter::default() };
     let operation = Some(Operation::Enrol(enrol));
     CatalogBatch {
         workspace: workspace.to_owned(),
@@ -183,10 +181,7 @@ impl Batches {
                 let is_too_large = batch.total() > limits::BATCH_EXECUTIONS;
                 results += if is_too_large { 0 } else { batch.total() };
                 if is_too_large || results > limits::BATCH_EXECUTIONS {
-                    let dropped = CatalogBatch {
-                        results_dropped: true,
-                        ..(**batch).clone()
-                    };
+                    let dropped = CatalogBatch { results_dropped: true, ..(**batch).clone() };
                     all.insert(batch.number, Arc::new(dropped));
                 }
             }
@@ -221,10 +216,7 @@ impl Batches {
     pub(super) fn from_stored(stored: Option<CatalogBatches>) -> Batches {
         let CatalogBatches { batches, last } = stored.unwrap_or_default();
         let all = batches.into_iter().map(|b| (b.number, Arc::new(b)));
-        Batches {
-            all: Arc::new(all.collect()),
-            last,
-        }
+        Batches { all: Arc::new(all.collect()), last }
     }
 }
 

@@ -142,12 +142,7 @@ fn copy_progress(broadcast: &mut CatalogBroadcast, batch: &CatalogBatch) {
 pub fn schedule(broadcast: &CatalogBroadcast) -> Schedule {
     let content = broadcast.content.as_ref();
     let (at, is_local) = content.map_or(("", false), |c| (c.at.as_str(), c.local));
-    Schedule::stored(
-        at,
-        is_local,
-        &broadcast.time_zone,
-        Time(broadcast.starts_at),
-    )
+    Schedule::stored(at, is_local, &broadcast.time_zone, Time(broadcast.starts_at))
 }
 
 /// Whether an email that was due at `due` has missed its deadline. Resuming a broadcast restarts the allowed delay.
@@ -168,10 +163,7 @@ pub(crate) fn withdrawal(
     now: Time,
 ) -> Option<&'static str> {
     let runs = customer.runs.iter();
-    let latest = runs
-        .filter(|r| r.journey == execution.journey)
-        .map(|r| r.run)
-        .max();
+    let latest = runs.filter(|r| r.journey == execution.journey).map(|r| r.run).max();
     let archived = customer.archived(broadcast.batch, &execution.journey);
     match broadcast.state() {
         BroadcastState::Cancelled => Some("withdrawn: the broadcast was cancelled"),
@@ -261,10 +253,8 @@ impl BroadcastStep {
                     ));
                 }
                 let batch = control(Control::Resume(0))?.or_else(|| running.cloned());
-                batch.map(|batch| CatalogBatch {
-                    operation: batch_of(&new, now).operation,
-                    ..batch
-                })
+                batch
+                    .map(|batch| CatalogBatch { operation: batch_of(&new, now).operation, ..batch })
             }
             BroadcastStep::Cancel => {
                 enter(BroadcastState::Cancelled);
@@ -281,10 +271,7 @@ impl BroadcastStep {
                 control(Control::Cancel)?
             }
         };
-        if matches!(
-            self,
-            BroadcastStep::Cancel | BroadcastStep::Finish | BroadcastStep::Drop
-        ) {
+        if matches!(self, BroadcastStep::Cancel | BroadcastStep::Finish | BroadcastStep::Drop) {
             new.ended_at = Some(now.0);
         }
         let has_changed = new != *old || batch.iter().any(|batch| Some(batch) != running);

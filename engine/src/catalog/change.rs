@@ -76,10 +76,7 @@ impl ChangeError {
 impl Catalog {
     /// Creates the catalog for an open group, and builds its first view.
     pub fn new(machine: Arc<CatalogMachine>, group: Group, console_url: &str) -> Arc<Catalog> {
-        let empty = View {
-            console_url: console_url.to_owned(),
-            ..View::default()
-        };
+        let empty = View { console_url: console_url.to_owned(), ..View::default() };
         let view = Arc::new(View::build(&machine.state(), &empty));
         let catalog = Catalog {
             level: ClusterLevel::new(machine.cluster.subscribe()),
@@ -143,9 +140,7 @@ impl Catalog {
         };
         match tokio::time::timeout_at(until, confirmed.wait_for(|is| *is)).await {
             Ok(Ok(_)) => Ok(()),
-            _ => Err(ChangeError::NotOwner(
-                "this node's time is not confirmed yet".to_owned(),
-            )),
+            _ => Err(ChangeError::NotOwner("this node's time is not confirmed yet".to_owned())),
         }
     }
 
@@ -257,8 +252,7 @@ impl Catalog {
         prepare: impl FnOnce(&ClusterState) -> Result<Option<stored::catalog_change::Change>, String>,
     ) -> Result<Arc<ClusterState>, ChangeError> {
         let until = Instant::now() + deadline;
-        self.agree(actor, until, |state| prepare(&state.cluster))
-            .await?;
+        self.agree(actor, until, |state| prepare(&state.cluster)).await?;
         Ok(self.machine.cluster.borrow().clone())
     }
 
@@ -297,9 +291,7 @@ impl Catalog {
         deadline: Duration,
         prepare: impl FnOnce(&CatalogState) -> Result<Option<stored::catalog_change::Change>, String>,
     ) -> Result<(), ChangeError> {
-        self.agree(actor, Instant::now() + deadline, prepare)
-            .await
-            .map(drop)
+        self.agree(actor, Instant::now() + deadline, prepare).await.map(drop)
     }
 
     /// This node's history, which holds the audit trail.

@@ -38,9 +38,7 @@ pub fn layout_to_stored(layout: &Layout) -> stored::Layout {
     stored::Layout {
         version: layout.version(),
         shards: (0..layout.shards())
-            .map(|n| stored::ShardVoters {
-                voters: layout.voters(ShardId(n)).to_vec(),
-            })
+            .map(|n| stored::ShardVoters { voters: layout.voters(ShardId(n)).to_vec() })
             .collect(),
     }
 }
@@ -62,19 +60,14 @@ impl ClusterState {
     /// The membership change that is running or paused, if any.
     pub fn changing(&self) -> Option<&stored::ClusterChange> {
         let open = |c: &&stored::ClusterChange| {
-            matches!(
-                change_state(c),
-                v1::ChangeState::Running | v1::ChangeState::Paused
-            )
+            matches!(change_state(c), v1::ChangeState::Running | v1::ChangeState::Paused)
         };
         self.change.as_ref().filter(open)
     }
 
     /// Whether the cluster was restored and has not been resumed. Until then, nothing moves or is sent.
     pub fn is_suspended(&self) -> bool {
-        self.restored
-            .as_ref()
-            .is_some_and(|restored| restored.suspended)
+        self.restored.as_ref().is_some_and(|restored| restored.suspended)
     }
 
     /// Nodes that were not removed.
@@ -102,12 +95,7 @@ impl ClusterState {
         self.last_node = node.id;
         self.layout = Some(stored::Layout {
             version: 1,
-            shards: vec![
-                stored::ShardVoters {
-                    voters: vec![node.id],
-                };
-                shards
-            ],
+            shards: vec![stored::ShardVoters { voters: vec![node.id] }; shards],
         });
         self.nodes.insert(node.id, node);
         self.position = index;
@@ -182,10 +170,7 @@ impl ClusterState {
         begin: stored::BeginChange,
     ) -> Result<(), String> {
         if let Some(open) = self.changing() {
-            return Err(format!(
-                "change {} is in progress; wait for it, or cancel it",
-                open.id
-            ));
+            return Err(format!("change {} is in progress; wait for it, or cancel it", open.id));
         }
         let (Some(mut change), Some(layout)) = (begin.change, begin.layout) else {
             return Err("the change names no layout".into());
@@ -213,14 +198,7 @@ impl ClusterState {
         at: i64,
         progress: stored::ChangeProgress,
     ) -> Result<(), String> {
-        let stored::ChangeProgress {
-            id,
-            progress,
-            note,
-            layout,
-            nodes,
-            from,
-        } = progress;
+        let stored::ChangeProgress { id, progress, note, layout, nodes, from } = progress;
         if from != 0 && from != self.position {
             return Err(format!(
                 "the cluster has changed in the meantime (position {}, found {from}); check it and try again",
@@ -296,10 +274,7 @@ mod tests {
             progress: Some(Progress::State(state as u32)),
             ..Default::default()
         };
-        let mut cluster = ClusterState {
-            layout: Some(layout(1, 1)),
-            ..Default::default()
-        };
+        let mut cluster = ClusterState { layout: Some(layout(1, 1)), ..Default::default() };
         let change = stored::ClusterChange {
             id: "a".to_owned(),
             state: v1::ChangeState::Running as u32,
@@ -311,18 +286,14 @@ mod tests {
             nodes: Vec::new(),
         };
         cluster.begin(5, 0, begin).expect("a change");
-        cluster
-            .progress(6, 0, state(v1::ChangeState::Paused))
-            .expect("paused");
+        cluster.progress(6, 0, state(v1::ChangeState::Paused)).expect("paused");
         let cancelled = |from| stored::ChangeProgress {
             layout: Some(layout(3, 1)),
             from,
             ..state(v1::ChangeState::Cancelled)
         };
         // The change is resumed at index 7, so a cancellation that was planned at index 6 is stale.
-        cluster
-            .progress(7, 0, state(v1::ChangeState::Running))
-            .expect("resumed");
+        cluster.progress(7, 0, state(v1::ChangeState::Running)).expect("resumed");
         let refused = cluster.progress(8, 0, cancelled(6));
         assert!(refused.is_err_and(|why| why.contains("has changed in the meantime")));
         assert_eq!(cluster.layout, Some(layout(2, 2)));

@@ -73,9 +73,7 @@ fn has_other_number(customer: &Customer, address: &str) -> bool {
 /// The normalised addresses that a customer's record has under `name`.
 pub fn addresses_of(customer: &Customer, name: &str) -> BTreeSet<String> {
     let texts = consent::addresses(customer, name).into_iter();
-    texts
-        .flat_map(|text| Recipients::read(&text).addresses)
-        .collect()
+    texts.flat_map(|text| Recipients::read(&text).addresses).collect()
 }
 
 impl CatalogState {
@@ -165,19 +163,14 @@ mod tests {
         let mut catalog = CatalogState::default();
         catalog.suppressions.change(SuppressionChange {
             workspace: "shop".into(),
-            add: vec![
-                entry(SuppressionReason::Unsubscribed),
-                entry(SuppressionReason::HardBounce),
-            ],
+            add: vec![entry(SuppressionReason::Unsubscribed), entry(SuppressionReason::HardBounce)],
             remove: Vec::new(),
         });
         let customer = |opt_out: Option<i64>, consent: Option<i64>| {
             let mut customer = Customer::new(Identifier::new("id", "ann").unwrap());
             let mut set = |name: &str, value, at| {
                 let occurred = Time(at);
-                customer
-                    .attributes
-                    .insert(name.to_owned(), Attribute { value, occurred });
+                customer.attributes.insert(name.to_owned(), Attribute { value, occurred });
             };
             set("email", Value::String("Ann <ANN@example.org>".into()), 1);
             if let Some(at) = opt_out {
@@ -201,14 +194,8 @@ mod tests {
                 resubscribed_at,
                 blocks: vec![entry(SuppressionReason::HardBounce)],
             };
-            assert_eq!(
-                catalog.consent("shop", &customer(opt_out, resubscribed_at)),
-                expected
-            );
+            assert_eq!(catalog.consent("shop", &customer(opt_out, resubscribed_at)), expected);
         }
-        assert_eq!(
-            catalog.consent("other", &customer(None, None)),
-            CustomerConsent::default()
-        );
+        assert_eq!(catalog.consent("other", &customer(None, None)), CustomerConsent::default());
     }
 }

@@ -49,8 +49,7 @@ impl EntryCaps {
 
     /// The number of places taken under a rule.
     pub fn taken(&self, workspace: &str, journey: &str, counter: &str) -> usize {
-        self.counter(workspace, journey, counter)
-            .map_or(0, |counter| counter.tickets.len())
+        self.counter(workspace, journey, counter).map_or(0, |counter| counter.tickets.len())
     }
 
     /// Today's entries through each of a version's rules with `per_day`. Pass a version from the catalog's view, which knows
@@ -109,8 +108,7 @@ impl EntryCaps {
 
     /// Forgets the days that have expired.
     pub(super) fn expire(&mut self, now: Time) {
-        self.0
-            .retain(|_, counter| counter.expires.is_none_or(|expires| now < expires));
+        self.0.retain(|_, counter| counter.expires.is_none_or(|expires| now < expires));
     }
 
     pub(super) fn to_stored(&self) -> Vec<CatalogEntryCap> {

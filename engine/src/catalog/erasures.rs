@@ -51,11 +51,7 @@ fn narrow(mut erasure: Erasure, place: usize) -> Erasure {
     }
     if erasure.inactive_before.is_some() {
         erasure.records = erasure.records.get(records).unwrap_or_default().to_vec();
-        erasure.addresses = erasure
-            .addresses
-            .get(addresses)
-            .unwrap_or_default()
-            .to_vec();
+        erasure.addresses = erasure.addresses.get(addresses).unwrap_or_default().to_vec();
     }
     erasure
 }
@@ -99,8 +95,7 @@ impl Erasures {
     /// A workspace's erasures, newest first, starting at the ID `from`.
     pub fn of_workspace(&self, name: &str, from: Option<&str>) -> impl Iterator<Item = Erasure> {
         let newest = from.map_or(AFTER_ALL_IDS, str::as_bytes);
-        self.find(Term::Workspace(name), newest)
-            .filter(move |erasure| erasure.workspace == name)
+        self.find(Term::Workspace(name), newest).filter(move |erasure| erasure.workspace == name)
     }
 
     /// The erasure that a request started.
@@ -112,28 +107,22 @@ impl Erasures {
     /// The erasures of a record, newest first. A batch erasure is narrowed to the records and addresses of that record's
     /// customer.
     pub fn of_record(&self, id: &str) -> impl Iterator<Item = Erasure> {
-        self.find(Term::Record(id), AFTER_ALL_IDS)
-            .filter_map(move |erasure| {
-                let place = erasure.records.iter().position(|record| record == id)?;
-                Some(narrow(erasure, place))
-            })
+        self.find(Term::Record(id), AFTER_ALL_IDS).filter_map(move |erasure| {
+            let place = erasure.records.iter().position(|record| record == id)?;
+            Some(narrow(erasure, place))
+        })
     }
 
     /// The hashed addresses that a record's customer had when they were erased.
     pub fn addresses_of(&self, id: &str) -> Vec<String> {
-        self.concerning(id)
-            .flat_map(|erasure| erasure.addresses)
-            .collect()
+        self.concerning(id).flat_map(|erasure| erasure.addresses).collect()
     }
 
     /// The hashes of an erased customer's own email addresses. Receipts from before feature level 10 don't distinguish
     /// these, so all of their addresses are returned.
     pub fn emails_of(&self, id: &str) -> Vec<String> {
         let each = self.concerning(id).flat_map(|erasure| {
-            let own = erasure
-                .emails
-                .into_iter()
-                .find(|emails| emails.record == id);
+            let own = erasure.emails.into_iter().find(|emails| emails.record == id);
             own.map_or(erasure.addresses, |own| own.hashes)
         });
         each.collect()
@@ -213,10 +202,8 @@ impl Erasures {
                 Some(listed) if is_stored && listed.recorded_at == 0 => {
                     listed.recorded_at = backup.at;
                 }
-                None if !is_stored => locations.push(stored::ErasureLocation {
-                    place: backup.place.clone(),
-                    recorded_at: 0,
-                }),
+                None if !is_stored => locations
+                    .push(stored::ErasureLocation { place: backup.place.clone(), recorded_at: 0 }),
                 _ => continue,
             }
             self.put(erasure);

@@ -23,23 +23,13 @@ impl Stored for CatalogEventStream {
         _: i64,
         actor: String,
     ) -> Self {
-        CatalogEventStream {
-            workspace,
-            name,
-            revision,
-            actor,
-            ..self
-        }
+        CatalogEventStream { workspace, name, revision, actor, ..self }
     }
 }
 
 impl From<EventStreamChange> for Save<CatalogEventStream> {
     fn from(change: EventStreamChange) -> Self {
-        Save {
-            key: (change.workspace, change.name),
-            expected: change.expected,
-            save: change.save,
-        }
+        Save { key: (change.workspace, change.name), expected: change.expected, save: change.save }
     }
 }
 
@@ -62,10 +52,7 @@ impl EventStreams {
 /// and new decisions reuse the indexes in between.
 pub fn restore(streams: &mut [CatalogEventStream], ends: &[u64]) {
     for stream in streams {
-        let cursor = stream
-            .progress
-            .as_mut()
-            .map(|progress| &mut progress.cursor);
+        let cursor = stream.progress.as_mut().map(|progress| &mut progress.cursor);
         for positions in cursor.into_iter().chain([&mut stream.origin]) {
             for (position, &index) in positions.iter_mut().zip(ends) {
                 if position.index > index {
@@ -84,20 +71,13 @@ mod tests {
 
     fn progress(epoch: i64, indexes: [u64; 2]) -> Option<EventStreamProgress> {
         let cursor = indexes.map(|index| StreamPosition { index, customer: 7 });
-        Some(EventStreamProgress {
-            epoch,
-            cursor: cursor.to_vec(),
-            ..Default::default()
-        })
+        Some(EventStreamProgress { epoch, cursor: cursor.to_vec(), ..Default::default() })
     }
 
     #[test]
     fn progress_from_before_a_rewind_is_ignored() {
         let mut streams = EventStreams::default();
-        streams.put(CatalogEventStream {
-            progress: progress(2, [1, 1]),
-            ..Default::default()
-        });
+        streams.put(CatalogEventStream { progress: progress(2, [1, 1]), ..Default::default() });
         for (epoch, expected) in [(1, [1, 1]), (2, [9, 9])] {
             streams.advance(EventStreamAdvance {
                 progress: progress(epoch, [9, 9]),
@@ -110,10 +90,8 @@ mod tests {
 
     #[test]
     fn a_restored_cursor_is_never_ahead_of_its_shard() {
-        let mut streams = [CatalogEventStream {
-            progress: progress(1, [5, 20]),
-            ..Default::default()
-        }];
+        let mut streams =
+            [CatalogEventStream { progress: progress(1, [5, 20]), ..Default::default() }];
         restore(&mut streams, &[10, 10]);
         let cursor = streams[0].progress.iter().flat_map(|p| &p.cursor);
         let cursor: Vec<_> = cursor.map(|p| (p.index, p.customer)).collect();

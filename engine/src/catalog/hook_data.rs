@@ -65,10 +65,7 @@ impl OfHook {
     pub fn route(&self, event: &KeptEvent) -> Vec<RecordLink> {
         let time = event.signal.as_ref().and_then(|signal| signal.time);
         let time = time.unwrap_or(event.at).min(event.at);
-        let mut routes = event
-            .records
-            .iter()
-            .map(|key| self.records.holders(key, time));
+        let mut routes = event.records.iter().map(|key| self.records.holders(key, time));
         routes.find(|links| !links.is_empty()).unwrap_or_default()
     }
 
@@ -85,10 +82,7 @@ impl OfHook {
             for link in &mut record.links {
                 // Don't store the customer's key if they were erased after the signal that reported this link.
                 let id = RecordId::of_stored(&change.workspace, link.customer.as_ref()).to_string();
-                if erasures
-                    .of_record(&id)
-                    .any(|erasure| erasure.at >= link.time)
-                {
+                if erasures.of_record(&id).any(|erasure| erasure.at >= link.time) {
                     link.customer = None;
                 }
             }
@@ -209,8 +203,7 @@ impl HookData {
 
     /// Whether any hook of a workspace has linked a record to this customer key.
     pub fn has_customer(&self, workspace: &str, id: RecordId) -> bool {
-        self.all()
-            .any(|(own, _, data)| own == workspace && data.records.has_customer(id))
+        self.all().any(|(own, _, data)| own == workspace && data.records.has_customer(id))
     }
 
     /// Whether applying a change at this time would expire anything.
@@ -220,8 +213,7 @@ impl HookData {
 
     pub(super) fn stored_bytes(&self) -> usize {
         let each = self.0.values();
-        each.map(|data| data.records.bytes() + data.waiting.bytes() + data.dropped.bytes())
-            .sum()
+        each.map(|data| data.records.bytes() + data.waiting.bytes() + data.dropped.bytes()).sum()
     }
 
     pub(super) fn change(
@@ -271,29 +263,23 @@ impl HookData {
     }
 
     pub fn to_stored(&self) -> Vec<stored::CatalogHookData> {
-        let each = self
-            .all()
-            .map(|(workspace, hook, data)| stored::CatalogHookData {
-                workspace: workspace.to_owned(),
-                hook: hook.to_owned(),
-                last_number: data.last_number,
-                records: data.records.to_stored(),
-                waiting: data.waiting.to_stored(),
-                dropped: data.dropped.to_stored(),
-            });
+        let each = self.all().map(|(workspace, hook, data)| stored::CatalogHookData {
+            workspace: workspace.to_owned(),
+            hook: hook.to_owned(),
+            last_number: data.last_number,
+            records: data.records.to_stored(),
+            waiting: data.waiting.to_stored(),
+            dropped: data.dropped.to_stored(),
+        });
         each.collect()
     }
 
     /// Reads the stored form. Checkpoints and backups have checksums, so every entry can be decoded.
     pub fn from_stored(all: Vec<stored::CatalogHookData>) -> HookData {
         let each = all.into_iter().map(|stored| {
-            let mut data = OfHook {
-                last_number: stored.last_number,
-                ..OfHook::default()
-            };
+            let mut data = OfHook { last_number: stored.last_number, ..OfHook::default() };
             for record in stored.records {
-                data.records
-                    .insert(&stored.workspace, &super::packed::unpack(&record));
+                data.records.insert(&stored.workspace, &super::packed::unpack(&record));
             }
             for event in stored.waiting {
                 data.wait(&super::packed::unpack(&event));

@@ -38,9 +38,7 @@ impl Hooks {
 
     /// A workspace's hooks, sorted by name.
     pub fn of<'a>(&'a self, workspace: &'a str) -> impl Iterator<Item = &'a Arc<CatalogHook>> {
-        self.hooks
-            .values()
-            .filter(move |hook| hook.workspace == workspace)
+        self.hooks.values().filter(move |hook| hook.workspace == workspace)
     }
 
     pub(super) fn workspaces(&self) -> impl Iterator<Item = &str> {
@@ -72,10 +70,7 @@ impl Hooks {
             return None;
         }
         self.hooks.values().find(|hook| {
-            let old = hook
-                .generation
-                .checked_sub(1)
-                .filter(|_| hook.old_until > now);
+            let old = hook.generation.checked_sub(1).filter(|_| hook.old_until > now);
             let mut generations = std::iter::once(hook.generation).chain(old);
             generations.any(|generation| self.token(hook, generation) == token)
         })
@@ -98,10 +93,7 @@ impl Hooks {
             let key = (hook.workspace.clone(), hook.name.clone());
             (key, Arc::new(hook))
         });
-        Hooks {
-            hooks: keyed.collect(),
-            key,
-        }
+        Hooks { hooks: keyed.collect(), key }
     }
 }
 
@@ -130,10 +122,7 @@ mod tests {
         assert!(first.find("sjw_", 5).is_none() && first.find(&token[..35], 5).is_none());
         let renewed = hooks(1, 10);
         assert!(renewed.find(&token, 5).is_some() && renewed.find(&token, 10).is_none());
-        let other = Hooks {
-            key: vec![8; 32],
-            ..hooks(0, 0)
-        };
+        let other = Hooks { key: vec![8; 32], ..hooks(0, 0) };
         assert!(other.find(&token, 5).is_none());
     }
 }

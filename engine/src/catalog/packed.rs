@@ -69,10 +69,7 @@ impl Leaf {
     fn spliced(&self, from: usize, to: usize, entry: Option<Entry<'_>>) -> Leaf {
         let (start, end) = (self.start(from), self.start(to));
         let (key, value) = entry.unwrap_or_default();
-        let slot = entry.map(|_| Slot {
-            key: start as u32,
-            value: (start + key.len()) as u32,
-        });
+        let slot = entry.map(|_| Slot { key: start as u32, value: (start + key.len()) as u32 });
         let mut slots = [&self.slots[..from], slot.as_slice(), &self.slots[to..]].concat();
         let (added, removed) = ((key.len() + value.len()) as u32, (end - start) as u32);
         for later in &mut slots[from + slot.as_slice().len()..] {
@@ -80,10 +77,7 @@ impl Leaf {
             later.value = later.value + added - removed;
         }
         let bytes = [&self.bytes[..start], key, value, &self.bytes[end..]].concat();
-        Leaf {
-            bytes: bytes.into(),
-            slots: slots.into(),
-        }
+        Leaf { bytes: bytes.into(), slots: slots.into() }
     }
 }
 
@@ -118,14 +112,8 @@ impl PackedMap {
 
     fn set(&mut self, key: &[u8], value: Option<&[u8]>) -> Option<Vec<u8>> {
         let Some((b, l)) = self.locate(key) else {
-            let slot = Slot {
-                key: 0,
-                value: key.len() as u32,
-            };
-            let leaf = Leaf {
-                bytes: [key, value?].concat().into(),
-                slots: [slot].into(),
-            };
+            let slot = Slot { key: 0, value: key.len() as u32 };
+            let leaf = Leaf { bytes: [key, value?].concat().into(), slots: [slot].into() };
             self.root = Arc::new(vec![Arc::new(vec![Arc::new(leaf)])]);
             self.len = 1;
             return None;

@@ -75,10 +75,7 @@ pub struct CatalogDecoder {
 impl CatalogDecoder {
     /// A decoder that leaves the suppression lists empty.
     pub fn without_suppressions() -> CatalogDecoder {
-        CatalogDecoder {
-            skips_suppressions: true,
-            ..CatalogDecoder::default()
-        }
+        CatalogDecoder { skips_suppressions: true, ..CatalogDecoder::default() }
     }
 
     /// Decodes the next chunk.

@@ -39,11 +39,7 @@ impl PathDefinitions {
             Some(Change::Publish(text)) => {
                 let paths = self.0.entry(key.clone()).or_insert_with(|| {
                     let (workspace, name) = key;
-                    Arc::new(CatalogPaths {
-                        workspace,
-                        name,
-                        ..CatalogPaths::default()
-                    })
+                    Arc::new(CatalogPaths { workspace, name, ..CatalogPaths::default() })
                 });
                 let paths = Arc::make_mut(paths);
                 paths.active = true;

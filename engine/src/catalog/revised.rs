@@ -87,14 +87,7 @@ impl Stored for CatalogDraft {
     }
 
     fn saved(self, (workspace, journey): Key, revision: u64, at: i64, actor: String) -> Self {
-        CatalogDraft {
-            workspace,
-            journey,
-            revision,
-            at,
-            actor,
-            ..self
-        }
+        CatalogDraft { workspace, journey, revision, at, actor, ..self }
     }
 }
 
@@ -108,14 +101,7 @@ impl Stored for CatalogView {
     }
 
     fn saved(self, (workspace, name): Key, revision: u64, at: i64, actor: String) -> Self {
-        CatalogView {
-            workspace,
-            name,
-            revision,
-            at,
-            actor,
-            ..self
-        }
+        CatalogView { workspace, name, revision, at, actor, ..self }
     }
 }
 
@@ -138,11 +124,7 @@ pub(super) struct Save<T> {
 
 impl From<DraftChange> for Save<CatalogDraft> {
     fn from(draft: DraftChange) -> Self {
-        Save {
-            key: (draft.workspace, draft.journey),
-            expected: draft.expected,
-            save: draft.save,
-        }
+        Save { key: (draft.workspace, draft.journey), expected: draft.expected, save: draft.save }
     }
 }
 
@@ -154,8 +136,7 @@ impl<T: Stored> Revised<T> {
     /// A workspace's items, sorted by name.
     pub fn of<'a>(&'a self, workspace: &'a str) -> impl Iterator<Item = &'a Arc<T>> {
         let all = self.0.iter();
-        all.filter(move |(key, _)| key.0 == workspace)
-            .map(|(_, one)| one)
+        all.filter(move |(key, _)| key.0 == workspace).map(|(_, one)| one)
     }
 
     pub fn all(&self) -> impl Iterator<Item = &Arc<T>> {
@@ -175,11 +156,7 @@ impl<T: Stored> Revised<T> {
         actor: String,
         change: Save<T>,
     ) -> Result<(), String> {
-        let Save {
-            key,
-            expected,
-            save,
-        } = change;
+        let Save { key, expected, save } = change;
         let revision = self.0.get(&key).map_or(0, |one| one.revision());
         if revision != expected {
             return Err(format!(

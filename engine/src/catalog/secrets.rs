@@ -17,8 +17,7 @@ impl StoredSecrets {
     /// A workspace's secrets, sorted by name.
     pub fn of<'a>(&'a self, workspace: &'a str) -> impl Iterator<Item = &'a CatalogSecret> {
         let from = self.0.range((workspace.to_owned(), String::new())..);
-        from.map(|(_, secret)| secret)
-            .take_while(move |secret| secret.workspace == workspace)
+        from.map(|(_, secret)| secret).take_while(move |secret| secret.workspace == workspace)
     }
 
     pub fn all(&self) -> impl Iterator<Item = &CatalogSecret> {
@@ -30,13 +29,8 @@ impl StoredSecrets {
         match change.step {
             Some(Step::Set(new)) => {
                 let key = (workspace.clone(), new.name.clone());
-                let secret = CatalogSecret {
-                    workspace,
-                    name: new.name,
-                    sealed: new.sealed,
-                    at,
-                    actor,
-                };
+                let secret =
+                    CatalogSecret { workspace, name: new.name, sealed: new.sealed, at, actor };
                 all.insert(key, secret);
             }
             Some(Step::Remove(name)) => drop(all.remove(&(workspace, name))),
@@ -56,9 +50,7 @@ impl StoredSecrets {
     }
 
     pub(super) fn from_stored(all: Vec<CatalogSecret>) -> Self {
-        let keyed = all
-            .into_iter()
-            .map(|one| ((one.workspace.clone(), one.name.clone()), one));
+        let keyed = all.into_iter().map(|one| ((one.workspace.clone(), one.name.clone()), one));
         StoredSecrets(Arc::new(keyed.collect()))
     }
 }
@@ -72,10 +64,7 @@ mod tests {
     use sojourn_proto::stored::{CatalogChange, SealedSecret, WorkspaceChange};
 
     fn apply(state: &mut CatalogState, change: Change) {
-        let change = CatalogChange {
-            change: Some(change),
-            ..Default::default()
-        };
+        let change = CatalogChange { change: Some(change), ..Default::default() };
         assert_eq!(state.change(1, change), None);
     }
 
@@ -89,10 +78,7 @@ mod tests {
             };
             apply(&mut state, Change::Secret(change));
         }
-        assert_eq!(
-            state.workspace_names(),
-            ["default", "shop", "shop-2"].into()
-        );
+        assert_eq!(state.workspace_names(), ["default", "shop", "shop-2"].into());
         for (kind, left) in [(Kind::Delete, 1), (Kind::Erased, 0)] {
             let change = WorkspaceChange {
                 kind: kind.into(),

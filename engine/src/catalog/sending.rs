@@ -90,10 +90,10 @@ impl SendingPauses {
                 }
             }
             Some(Step::Hold(true)) => {
-                let pause = self.0.entry(scope).or_insert_with(|| SendingPause {
-                    only_for_hold: true,
-                    ..new(RESTORED)
-                });
+                let pause = self
+                    .0
+                    .entry(scope)
+                    .or_insert_with(|| SendingPause { only_for_hold: true, ..new(RESTORED) });
                 pause.holds_timers = true;
             }
             Some(Step::Resume(_) | Step::Discard(_) | Step::Hold(false)) if is_discarding => {
@@ -115,12 +115,8 @@ impl SendingPauses {
                     ));
                 };
                 pause.revision = index;
-                pause.discard = Some(MessageDiscard {
-                    actor,
-                    journey,
-                    finished: false,
-                    discarded: 0,
-                });
+                pause.discard =
+                    Some(MessageDiscard { actor, journey, finished: false, discarded: 0 });
             }
             Some(Step::Discarded(count)) => {
                 if let Some(discard) = self.0.get_mut(&scope).and_then(|p| p.discard.as_mut()) {
@@ -139,11 +135,8 @@ mod tests {
 
     #[test]
     fn a_release_keeps_a_pause_that_was_set_separately() {
-        let (pause, hold, release) = (
-            Step::Pause(String::new()),
-            Step::Hold(true),
-            Step::Hold(false),
-        );
+        let (pause, hold, release) =
+            (Step::Pause(String::new()), Step::Hold(true), Step::Hold(false));
         for (steps, is_paused, is_held) in [
             ([&hold, &hold, &pause], true, true),
             ([&hold, &hold, &release], false, false),
@@ -154,10 +147,8 @@ mod tests {
         ] {
             let mut pauses = SendingPauses::default();
             for step in steps {
-                let change = SendingChange {
-                    scope: EVERYWHERE.to_owned(),
-                    step: Some(step.clone()),
-                };
+                let change =
+                    SendingChange { scope: EVERYWHERE.to_owned(), step: Some(step.clone()) };
                 pauses.change(1, 1, String::new(), change).unwrap();
             }
             assert_eq!(
@@ -184,10 +175,7 @@ mod tests {
             ("shop", discard, false, true),
             ("*", Step::Resume(true), true, false),
         ] {
-            let change = SendingChange {
-                scope: scope.to_owned(),
-                step: Some(step.clone()),
-            };
+            let change = SendingChange { scope: scope.to_owned(), step: Some(step.clone()) };
             let applied = pauses.change(1, 1, String::new(), change);
             let found = (applied.is_ok(), pauses.is_paused("shop"));
             assert_eq!(found, (is_applied, is_paused), "{scope}: {step:?}");

@@ -16,10 +16,7 @@ pub fn departures(before: &Principal, after: Option<&Principal>) -> Vec<Departur
     let places = before.grants.iter().map(|grant| &grant.workspace);
     places
         .filter(|place| !kept.iter().any(|grant| grant.workspace == **place))
-        .map(|place| Departure {
-            person: hash(&before.name),
-            workspace: place.clone(),
-        })
+        .map(|place| Departure { person: hash(&before.name), workspace: place.clone() })
         .collect()
 }
 
@@ -39,10 +36,9 @@ pub fn add_departures(state: &AccessState, change: &mut AccessChange) {
         let was_colleague = person.last_login_at > 0 || before.disabled;
         if after.is_none() {
             let place = if was_colleague { EVERYWHERE } else { "" };
-            change.departures.push(Departure {
-                person: hash(&before.name),
-                workspace: place.to_owned(),
-            });
+            change
+                .departures
+                .push(Departure { person: hash(&before.name), workspace: place.to_owned() });
         } else if was_colleague {
             change.departures.extend(departures(before, after));
         }
@@ -64,12 +60,7 @@ impl CatalogState {
         };
         let covers = |place: &str| place == EVERYWHERE || place == workspace;
         let (access, hashed) = (&self.access, hash(&address));
-        let own_departures = || {
-            access
-                .departures()
-                .iter()
-                .filter(|one| one.person == hashed)
-        };
+        let own_departures = || access.departures().iter().filter(|one| one.person == hashed);
         let mut people = access.principals().filter(|one| one.account.is_none());
         let has_left = match people.find(|person| is_theirs(&person.name)) {
             Some(person) if person.disabled => {

@@ -32,10 +32,8 @@ fn fingerprint(hashed: &str) -> [u8; 8] {
 }
 
 fn key(change: &StreamedSuppression) -> Vec<u8> {
-    let hashed = change
-        .entry
-        .as_ref()
-        .map(|entry| hashed_address(&change.workspace, &entry.address));
+    let hashed =
+        change.entry.as_ref().map(|entry| hashed_address(&change.workspace, &entry.address));
     let mut key = prefix(&change.workspace, &change.stream);
     key.extend(change.number.to_be_bytes());
     key.extend(fingerprint(&hashed.unwrap_or_default()));
@@ -65,12 +63,8 @@ impl SuppressionFeed {
         number: u64,
     ) -> impl Iterator<Item = StreamedSuppression> + use<'a> {
         let prefix = prefix(workspace, stream);
-        let entries = self
-            .0
-            .ascending(&[&prefix[..], &(number + 1).to_be_bytes()].concat());
-        entries
-            .take_while(move |(key, _)| key.starts_with(&prefix))
-            .map(|(_, value)| unpack(value))
+        let entries = self.0.ascending(&[&prefix[..], &(number + 1).to_be_bytes()].concat());
+        entries.take_while(move |(key, _)| key.starts_with(&prefix)).map(|(_, value)| unpack(value))
     }
 
     /// Records a change before it is applied to `list`. Renewing an entry is not reported.
@@ -87,17 +81,9 @@ impl SuppressionFeed {
             !listed.any(|old| old.reason == entry.reason && old.topic == entry.topic)
         };
         for stream in streams.of(workspace) {
-            let wants = |removed| {
-                stream
-                    .settings
-                    .as_ref()
-                    .is_some_and(|s| wants_suppression(s, removed))
-            };
-            let removed = change
-                .remove
-                .iter()
-                .filter(|_| wants(true))
-                .map(|entry| (entry, true));
+            let wants =
+                |removed| stream.settings.as_ref().is_some_and(|s| wants_suppression(s, removed));
+            let removed = change.remove.iter().filter(|_| wants(true)).map(|entry| (entry, true));
             let added = change
                 .add
                 .iter()
@@ -113,10 +99,7 @@ impl SuppressionFeed {
     }
 
     fn push(&mut self, stream: &CatalogEventStream, entry: &Suppression, removed: bool, at: i64) {
-        let number = self
-            .last(&stream.workspace, &stream.name)
-            .map_or(0, |last| last.number)
-            + 1;
+        let number = self.last(&stream.workspace, &stream.name).map_or(0, |last| last.number) + 1;
         self.remove_while(&stream.workspace, &stream.name, |old| {
             old.number + KEPT_CHANGES <= number
         });
@@ -126,11 +109,7 @@ impl SuppressionFeed {
             number,
             at,
             removed,
-            entry: Some(Suppression {
-                actor: String::new(),
-                note: String::new(),
-                ..entry.clone()
-            }),
+            entry: Some(Suppression { actor: String::new(), note: String::new(), ..entry.clone() }),
         });
     }
 
@@ -146,23 +125,15 @@ impl SuppressionFeed {
         let last = self.last(workspace, stream);
         self.remove_while(workspace, stream, |old| old.at < now - STREAM_KEPT.0);
         if let Some(last) = last.filter(|_| self.last(workspace, stream).is_none()) {
-            self.put(&StreamedSuppression {
-                entry: None,
-                ..last
-            });
+            self.put(&StreamedSuppression { entry: None, ..last });
         }
     }
 
     /// The changes that are kept for a [hashed address](hashed_address).
     pub fn of_address(&self, workspace: &str, hashed: &str) -> Vec<StreamedSuppression> {
         let (start, end) = (format!("{workspace}\0").into_bytes(), fingerprint(hashed));
-        let all = self
-            .0
-            .ascending(&start)
-            .take_while(|(key, _)| key.starts_with(&start));
-        all.filter(|(key, _)| key.ends_with(&end))
-            .map(|(_, value)| unpack(value))
-            .collect()
+        let all = self.0.ascending(&start).take_while(|(key, _)| key.starts_with(&start));
+        all.filter(|(key, _)| key.ends_with(&end)).map(|(_, value)| unpack(value)).collect()
     }
 
     /// Removes a stream's oldest changes.
@@ -184,33 +155,21 @@ impl SuppressionFeed {
         }
         let mut by_address = HashMap::new();
         for erasure in erasures {
-            by_address.extend(
-                erasure
-                    .addresses
-                    .iter()
-                    .map(|hashed| (fingerprint(hashed), *erasure)),
-            );
+            by_address
+                .extend(erasure.addresses.iter().map(|hashed| (fingerprint(hashed), *erasure)));
         }
-        let of_everyone = Vec::from_iter(
-            erasures
-                .iter()
-                .filter(|erasure| erasure.pseudonym.is_empty()),
-        );
+        let of_everyone =
+            Vec::from_iter(erasures.iter().filter(|erasure| erasure.pseudonym.is_empty()));
         let before = self.0.clone();
         for (key, value) in before.ascending(&[]) {
-            let own = key
-                .last_chunk::<8>()
-                .and_then(|address| by_address.get(address));
+            let own = key.last_chunk::<8>().and_then(|address| by_address.get(address));
             for erasure in own.into_iter().chain(of_everyone.iter().copied()) {
                 let change: StreamedSuppression = unpack(value);
                 if change.workspace == erasure.workspace
                     && (erasure.inactive_before.is_some() || change.at <= covered_until(erasure))
                 {
                     self.0.remove(key);
-                    self.put(&StreamedSuppression {
-                        entry: None,
-                        ..change
-                    });
+                    self.put(&StreamedSuppression { entry: None, ..change });
                 }
             }
         }
@@ -225,25 +184,16 @@ impl SuppressionFeed {
             ..StreamChange::default()
         };
         let mut page = Vec::new();
-        for change in self
-            .after(&stream.workspace, &stream.name, after)
-            .take(limit)
-        {
+        for change in self.after(&stream.workspace, &stream.name, after).take(limit) {
             if page.is_empty() && change.number > after + 1 {
-                let since = stream
-                    .progress
-                    .as_ref()
-                    .map_or(0, |p| p.complete_until)
-                    .min(change.at);
-                page.extend([since, change.at].map(|at| StreamChange {
-                    expired: true,
-                    ..bare(change.number - 1, at)
-                }));
+                let since = stream.progress.as_ref().map_or(0, |p| p.complete_until).min(change.at);
+                page.extend(
+                    [since, change.at]
+                        .map(|at| StreamChange { expired: true, ..bare(change.number - 1, at) }),
+                );
             }
-            let is_wanted = stream
-                .settings
-                .as_ref()
-                .is_some_and(|s| wants_suppression(s, change.removed));
+            let is_wanted =
+                stream.settings.as_ref().is_some_and(|s| wants_suppression(s, change.removed));
             page.push(StreamChange {
                 events: Vec::from_iter(suppression(&change).filter(|_| is_wanted)),
                 erased: change.entry.is_none(),
@@ -266,17 +216,12 @@ mod tests {
             ..Default::default()
         };
         let mut feed = SuppressionFeed::default();
-        for (address, at) in [
-            ("old@x", 1),
-            ("ann@x", STREAM_KEPT.0 + 2),
-            ("bo@x", STREAM_KEPT.0 + 3),
-        ] {
+        for (address, at) in
+            [("old@x", 1), ("ann@x", STREAM_KEPT.0 + 2), ("bo@x", STREAM_KEPT.0 + 3)]
+        {
             feed.push(
                 &stream,
-                &Suppression {
-                    address: address.into(),
-                    ..Default::default()
-                },
+                &Suppression { address: address.into(), ..Default::default() },
                 false,
                 at,
             );
@@ -291,34 +236,18 @@ mod tests {
         let stored = feed.to_stored();
         assert_eq!(SuppressionFeed::from_stored(&stored), feed);
         assert_eq!(
-            Vec::from_iter(
-                stored
-                    .into_iter()
-                    .filter_map(|one| Some(one.entry?.address))
-            ),
+            Vec::from_iter(stored.into_iter().filter_map(|one| Some(one.entry?.address))),
             ["bo@x"]
         );
         let flags = |after| {
-            Vec::from_iter(
-                feed.page(&stream, after, 9)
-                    .iter()
-                    .map(|one| (one.expired, one.erased)),
-            )
+            Vec::from_iter(feed.page(&stream, after, 9).iter().map(|one| (one.expired, one.erased)))
         };
         assert_eq!(flags(1), [(false, true), (false, false)]);
         assert_eq!(flags(0)[0], (true, false));
-        let kept = |feed: &SuppressionFeed| {
-            feed.of_address("shop", &hashed_address("shop", "bo@x"))
-                .len()
-        };
+        let kept =
+            |feed: &SuppressionFeed| feed.of_address("shop", &hashed_address("shop", "bo@x")).len();
         assert_eq!(kept(&feed), 1);
         feed.expire("shop", "crm", 3 * STREAM_KEPT.0);
-        assert_eq!(
-            (
-                kept(&feed),
-                feed.last("shop", "crm").map(|last| last.number)
-            ),
-            (0, Some(3))
-        );
+        assert_eq!((kept(&feed), feed.last("shop", "crm").map(|last| last.number)), (0, Some(3)));
     }
 }

@@ -45,13 +45,7 @@ struct List {
 /// Encodes an [`EntryKey`] as bytes with the same sort order. A zero byte ends the address, so any zero within it is escaped.
 fn key_of(address: &str, reason: i32, topic: &str) -> Vec<u8> {
     let address = address.replace('\x01', "\x01b").replace('\0', "\x01a");
-    [
-        address.as_bytes(),
-        &[0],
-        &reason.to_be_bytes(),
-        topic.as_bytes(),
-    ]
-    .concat()
+    [address.as_bytes(), &[0], &reason.to_be_bytes(), topic.as_bytes()].concat()
 }
 
 fn split_key(key: &[u8]) -> (Cow<'_, str>, i32, &[u8]) {
@@ -59,10 +53,7 @@ fn split_key(key: &[u8]) -> (Cow<'_, str>, i32, &[u8]) {
     let reason = i32::from_be_bytes([suffix[1], suffix[2], suffix[3], suffix[4]]);
     let mut address = String::from_utf8_lossy(address);
     if address.contains('\x01') {
-        address = address
-            .replace("\x01a", "\0")
-            .replace("\x01b", "\x01")
-            .into();
+        address = address.replace("\x01a", "\0").replace("\x01b", "\x01").into();
     }
     (address, reason, &suffix[KEY_SUFFIX..])
 }
@@ -256,11 +247,7 @@ mod tests {
     use super::*;
 
     fn entry(address: &str, reason: i32) -> Suppression {
-        Suppression {
-            address: address.into(),
-            reason,
-            ..Suppression::default()
-        }
+        Suppression { address: address.into(), reason, ..Suppression::default() }
     }
 
     fn change(workspace: &str, add: &[Suppression], remove: &[Suppression]) -> SuppressionChange {
@@ -273,13 +260,7 @@ mod tests {
 
     #[test]
     fn entries_are_found_by_position_address_text_and_hash() {
-        let all = [
-            ("a@x", 1),
-            ("ann@x", 1),
-            ("ann@x", 2),
-            ("ann@x.y", 1),
-            ("bo@x", 1),
-        ];
+        let all = [("a@x", 1), ("ann@x", 1), ("ann@x", 2), ("ann@x.y", 1), ("bo@x", 1)];
         let all = all.map(|(address, reason)| entry(address, reason));
         let mut list = Suppressions::default();
         list.change(change("shop", &all[2..], &[]));

@@ -43,9 +43,7 @@ pub struct Subscriber {
 impl Subscriber {
     /// A customer, with all of their linked identifiers and addresses.
     pub fn of(customer: &Customer) -> Subscriber {
-        let addresses = ADDRESSES
-            .into_iter()
-            .flat_map(|name| addresses_of(customer, name));
+        let addresses = ADDRESSES.into_iter().flat_map(|name| addresses_of(customer, name));
         Subscriber {
             identifiers: customer.owned().cloned().collect(),
             addresses: addresses.collect(),
@@ -74,8 +72,7 @@ impl CatalogState {
     /// The entries that are listed under a person's identifiers.
     pub fn own_choices(&self, workspace: &str, who: &Subscriber) -> Vec<Suppression> {
         let keys = who.keys(workspace).into_iter();
-        keys.flat_map(|key| self.suppressions.listed_as(workspace, &key))
-            .collect()
+        keys.flat_map(|key| self.suppressions.listed_as(workspace, &key)).collect()
     }
 
     /// Whether a person is subscribed to each of the policy's topics, followed by any other topics that they have unsubscribed

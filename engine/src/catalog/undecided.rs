@@ -30,8 +30,7 @@ impl ClusterState {
     }
 
     pub fn is_undecided(&self, kind: &str, workspace: &str, name: &str) -> bool {
-        self.undecided()
-            .any(|entry| is_about(entry, kind, workspace, name))
+        self.undecided().any(|entry| is_about(entry, kind, workspace, name))
     }
 
     /// Says that an endpoint is disabled, and what to do. Saving an undecided one unchanged could

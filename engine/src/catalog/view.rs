@@ -104,10 +104,7 @@ impl View {
             if is_unreadable && built.state != JourneyState::Dropped {
                 to.unreadable.push(built.clone());
             }
-            let in_use = built
-                .versions
-                .values()
-                .filter(|v| !v.deleted && !built.deleted);
+            let in_use = built.versions.values().filter(|v| !v.deleted && !built.deleted);
             for compiled in in_use.filter_map(|v| v.compiled.as_ref().ok()) {
                 Arc::make_mut(&mut to.watchers).add(compiled);
                 to.index.measured.extend(compiled.measured().cloned());
@@ -129,26 +126,12 @@ impl View {
                 }
             }
         }
-        for dashboard in state
-            .dashboards
-            .all()
-            .filter(|d| !d.signal_types.is_empty())
-        {
-            let to = view
-                .workspaces
-                .entry(dashboard.workspace.clone())
-                .or_default();
+        for dashboard in state.dashboards.all().filter(|d| !d.signal_types.is_empty()) {
+            let to = view.workspaces.entry(dashboard.workspace.clone()).or_default();
             to.charted.extend(dashboard.signal_types.iter().cloned());
         }
-        for setting in state
-            .privacy_settings
-            .all()
-            .filter(|s| s.journey == HISTORY)
-        {
-            let to = view
-                .workspaces
-                .entry(setting.workspace.clone())
-                .or_default();
+        for setting in state.privacy_settings.all().filter(|s| s.journey == HISTORY) {
+            let to = view.workspaces.entry(setting.workspace.clone()).or_default();
             to.history_days =
                 Period::of(state, &setting.workspace, HISTORY).map(|period| period.days);
         }
@@ -171,9 +154,7 @@ impl View {
                         endpoint.disabled = Some(disabled_by_restore(state));
                     }
                     let to = view.workspaces.entry(workspace.clone()).or_default();
-                    let before = old
-                        .workspace(workspace)
-                        .and_then(|w| w.definitions.get(name));
+                    let before = old.workspace(workspace).and_then(|w| w.definitions.get(name));
                     if let Some(definition) = definition(&endpoint, before) {
                         to.definitions.insert(name.clone(), definition);
                     }
@@ -204,16 +185,8 @@ impl View {
         workspace: &str,
         execution: &sojourn_journey::execution::Execution,
     ) -> Option<&Compiled> {
-        let journey = self
-            .workspace(workspace)?
-            .journeys
-            .get(&execution.journey)?;
-        journey
-            .versions
-            .get(&execution.version)?
-            .compiled
-            .as_deref()
-            .ok()
+        let journey = self.workspace(workspace)?.journeys.get(&execution.journey)?;
+        journey.versions.get(&execution.version)?.compiled.as_deref().ok()
     }
 
     pub fn is_sandbox(&self, workspace: &str) -> bool {

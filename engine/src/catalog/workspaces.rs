@@ -72,9 +72,7 @@ impl Workspaces {
 
     /// The latest reports of all nodes.
     pub fn usage(&self) -> UsageReport {
-        UsageReport {
-            workspaces: self.usage.values().cloned().collect(),
-        }
+        UsageReport { workspaces: self.usage.values().cloned().collect() }
     }
 
     pub(super) fn change(&mut self, change: WorkspaceChange) {
@@ -109,10 +107,7 @@ impl Workspaces {
     pub(super) fn from_stored(records: Vec<Workspace>, usage: Vec<WorkspaceUsage>) -> Workspaces {
         let records = records.into_iter().map(|w| (w.name.clone(), w));
         let usage = usage.into_iter().map(|u| (u.workspace.clone(), u));
-        Workspaces {
-            records: Arc::new(records.collect()),
-            usage: usage.collect(),
-        }
+        Workspaces { records: Arc::new(records.collect()), usage: usage.collect() }
     }
 }
 
@@ -169,17 +164,9 @@ mod tests {
     use sojourn_proto::stored::{CatalogChange, DraftChange};
 
     fn report(day: u32, process: u64, moves: u64) -> UsageReport {
-        let processes = vec![ProcessUsage {
-            process,
-            moves,
-            ..ProcessUsage::default()
-        }];
+        let processes = vec![ProcessUsage { process, moves, ..ProcessUsage::default() }];
         UsageReport {
-            workspaces: vec![WorkspaceUsage {
-                workspace: "shop".into(),
-                day,
-                processes,
-            }],
+            workspaces: vec![WorkspaceUsage { workspace: "shop".into(), day, processes }],
         }
     }
 
@@ -232,17 +219,10 @@ mod tests {
                 expected: 0,
                 save: Some(Default::default()),
             };
-            let change = CatalogChange {
-                change: Some(kind.change(text)),
-                ..Default::default()
-            };
+            let change = CatalogChange { change: Some(kind.change(text)), ..Default::default() };
             let mut state = CatalogState::default();
             assert_eq!(state.change(1, change), None, "{kind:?}");
-            assert_eq!(
-                state.workspace_names(),
-                [DEFAULT, "shop"].into(),
-                "{kind:?}"
-            );
+            assert_eq!(state.workspace_names(), [DEFAULT, "shop"].into(), "{kind:?}");
         }
     }
 }

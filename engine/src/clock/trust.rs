@@ -68,9 +68,7 @@ impl Sample {
     /// that a slow response never looks like a jump.
     fn offset(&self, time: Time, expected: i64) -> i64 {
         let lowest = time.0.saturating_sub(self.answered.0);
-        expected
-            .min(time.0.saturating_sub(self.asked.0))
-            .max(lowest)
+        expected.min(time.0.saturating_sub(self.asked.0)).max(lowest)
     }
 }
 
@@ -141,11 +139,7 @@ impl Trust {
             trust.has_started = is_within(trust.offset, now.offset(), TOLERANCE);
             trust.is_suspicious = !trust.has_started;
         } else {
-            let longest = if now.steady < SYNCHRONISED {
-                REBOOT
-            } else {
-                PLAUSIBLE_AHEAD
-            };
+            let longest = if now.steady < SYNCHRONISED { REBOOT } else { PLAUSIBLE_AHEAD };
             trust.is_suspicious = !(Span(0)..=longest).contains(&now.system.since(time));
         }
         trust
@@ -192,20 +186,14 @@ impl Trust {
         let with_own = |own: i64| {
             let vote = |peer: &Sample| peer.offset(peer.confirmed.unwrap_or(peer.system), own);
             let established = peers.iter().find(|peer| peer.confirmed.is_some());
-            agreed(
-                peers.iter().map(vote),
-                own,
-                quorum,
-                established.map_or(self.offset, vote),
-            )
+            agreed(peers.iter().map(vote), own, quorum, established.map_or(self.offset, vote))
         };
         // If the system clock is wrong, the remembered time may still complete a majority.
         let remembered = || with_own(self.offset).filter(|_| self.is_continuous);
         let Some(offset) = with_own(now.offset()).or_else(remembered) else {
             // Use a peer's confirmed time as the estimate meanwhile, because tokens and signatures are checked against it.
-            let estimate = peers
-                .iter()
-                .find_map(|peer| Some(peer.offset(peer.confirmed?, self.offset)));
+            let estimate =
+                peers.iter().find_map(|peer| Some(peer.offset(peer.confirmed?, self.offset)));
             if let Some(estimate) = estimate.filter(|_| !self.is_continuous) {
                 self.offset = estimate;
             }
@@ -229,18 +217,12 @@ impl Trust {
         };
         let size = Span(offset.saturating_sub(self.offset));
         let agrees = |other: i64| is_within(other, offset, TOLERANCE);
-        let mut confirmed = peers
-            .iter()
-            .filter_map(|p| Some(p.offset(p.confirmed?, offset)));
+        let mut confirmed = peers.iter().filter_map(|p| Some(p.offset(p.confirmed?, offset)));
         let has_settled_elsewhere = !agrees(self.offset)
             && confirmed.any(|other| agrees(other) && !is_within(other, self.offset, TOLERANCE));
         let is_plausible =
             quorum > 1 || is_ordinary(self.offset, offset) || self.is_correction(offset);
-        let wait = if is_plausible {
-            SETTLE
-        } else {
-            SETTLE_IMPLAUSIBLE
-        };
+        let wait = if is_plausible { SETTLE } else { SETTLE_IMPLAUSIBLE };
         if is_within(offset, self.offset, NEGLIGIBLE)
             || has_settled_elsewhere
             || self.observe(now, offset, is_plausible && size > TOLERANCE) >= wait
@@ -251,15 +233,9 @@ impl Trust {
 
     /// Notes a jump, and returns how long it has lasted.
     fn observe(&mut self, now: Reading, offset: i64, pauses: bool) -> Span {
-        let same = self
-            .jump
-            .filter(|jump| is_within(jump.offset, offset, TOLERANCE));
+        let same = self.jump.filter(|jump| is_within(jump.offset, offset, TOLERANCE));
         let since = same.map_or(now.steady, |jump| jump.since);
-        self.jump = Some(Jump {
-            offset,
-            since,
-            pauses,
-        });
+        self.jump = Some(Jump { offset, since, pauses });
         Span(now.steady.0 - since.0)
     }
 
@@ -296,21 +272,11 @@ pub fn is_within(one: i64, other: i64, limit: Span) -> bool {
 fn agreed(peers: impl Iterator<Item = i64>, own: i64, quorum: usize, current: i64) -> Option<i64> {
     let mut offsets: Vec<i64> = peers.chain([own]).collect();
     offsets.sort_unstable();
-    let ranges = offsets
-        .windows(quorum.max(1))
-        .map(|w| (w[0], w[w.len() - 1]));
+    let ranges = offsets.windows(quorum.max(1)).map(|w| (w[0], w[w.len() - 1]));
     let agreeing = ranges.filter(|(low, high)| is_within(*low, *high, TOLERANCE));
     let (low, high) = agreeing.min_by_key(|(low, high)| high - low)?;
-    let offset = if low.abs_diff(current) <= high.abs_diff(current) {
-        low
-    } else {
-        high
-    };
-    Some(if is_within(own, offset, NEGLIGIBLE) {
-        own
-    } else {
-        offset
-    })
+    let offset = if low.abs_diff(current) <= high.abs_diff(current) { low } else { high };
+    Some(if is_within(own, offset, NEGLIGIBLE) { own } else { offset })
 }
 
 #[cfg(test)]

@@ -16,11 +16,7 @@ pub(crate) fn activity_to(activity: &Activity) -> Option<stored::Activity> {
         signals: signals.collect(),
         engagements: activity.engagements.clone(),
         batches: activity.batches.clone(),
-        filtered: activity
-            .filtered
-            .iter()
-            .map(|(key, time)| (*key, time.0))
-            .collect(),
+        filtered: activity.filtered.iter().map(|(key, time)| (*key, time.0)).collect(),
         watchers: activity.watchers,
     })
 }
@@ -35,11 +31,7 @@ pub(crate) fn activity_from(stored: Option<stored::Activity>) -> Activity {
         signals: signals.collect(),
         engagements: stored.engagements,
         batches: stored.batches,
-        filtered: stored
-            .filtered
-            .into_iter()
-            .map(|(key, time)| (key, Time(time)))
-            .collect(),
+        filtered: stored.filtered.into_iter().map(|(key, time)| (key, Time(time))).collect(),
         watchers: stored.watchers,
         ..Activity::default()
     }

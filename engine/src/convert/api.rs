@@ -61,10 +61,7 @@ pub fn execution_to(workspace: &str, e: &Execution, journey: JourneyState) -> v1
             .iter()
             .filter(|(path, _)| NoteKey::of(path).is_none())
             .map(|(path, f)| {
-                let info = v1::FactInfo {
-                    value: Some(value_to(&f.value)),
-                    occurred: f.occurred.0,
-                };
+                let info = v1::FactInfo { value: Some(value_to(&f.value)), occurred: f.occurred.0 };
                 (path.clone(), info)
             })
             .collect(),

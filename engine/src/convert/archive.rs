@@ -8,16 +8,9 @@ pub(super) fn archive_to(archive: &Archive) -> stored::BroadcastArchive {
     let groups = archive.groups.iter().map(|(&(customer, run), batches)| {
         let pairs = batches.iter().zip([&0].into_iter().chain(batches));
         let steps = pairs.map(|(batch, previous)| batch - previous).collect();
-        Group {
-            customer,
-            run,
-            steps,
-        }
+        Group { customer, run, steps }
     });
-    stored::BroadcastArchive {
-        groups: groups.collect(),
-        highest_run: archive.highest_run,
-    }
+    stored::BroadcastArchive { groups: groups.collect(), highest_run: archive.highest_run }
 }
 
 pub(super) fn archive_from(stored: stored::BroadcastArchive) -> Archive {
@@ -28,17 +21,11 @@ pub(super) fn archive_from(stored: stored::BroadcastArchive) -> Archive {
         });
         ((group.customer, group.run), batches.collect())
     });
-    Archive {
-        groups: groups.collect(),
-        highest_run: stored.highest_run,
-    }
+    Archive { groups: groups.collect(), highest_run: stored.highest_run }
 }
 
 pub(super) fn archived_to(run: &ArchivedRun) -> stored::ArchivedRun {
-    stored::ArchivedRun {
-        batch: run.batch,
-        execution: run.execution.to_string(),
-    }
+    stored::ArchivedRun { batch: run.batch, execution: run.execution.to_string() }
 }
 
 pub(super) fn archived_from(run: stored::ArchivedRun) -> Result<ArchivedRun, Unreadable> {

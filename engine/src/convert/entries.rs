@@ -50,20 +50,13 @@ pub(super) fn entries_to(change: &EntryChange) -> stored::EntryChange {
             spends_entry: t.spends_entry,
             removed: t.removed,
         }),
-        refused: refused
-            .map(|(journey, hold)| Refused { journey, hold })
-            .collect(),
+        refused: refused.map(|(journey, hold)| Refused { journey, hold }).collect(),
         endings: endings.collect(),
     }
 }
 
 pub(super) fn entries_from(change: stored::EntryChange) -> Result<Box<EntryChange>, Unreadable> {
-    let ending = |e: Ending| {
-        (
-            ExecutionKey::new(e.journey, e.instance, e.run),
-            Time(e.ended_by),
-        )
-    };
+    let ending = |e: Ending| (ExecutionKey::new(e.journey, e.instance, e.run), Time(e.ended_by));
     Ok(Box::new(EntryChange {
         added: waiting_from(change.added)?,
         taken: change.taken.map(|t| Taken {
@@ -74,11 +67,7 @@ pub(super) fn entries_from(change: stored::EntryChange) -> Result<Box<EntryChang
             spends_entry: t.spends_entry,
             removed: t.removed,
         }),
-        refused: change
-            .refused
-            .into_iter()
-            .map(|r| (r.journey, r.hold))
-            .collect(),
+        refused: change.refused.into_iter().map(|r| (r.journey, r.hold)).collect(),
         endings: change.endings.into_iter().map(ending).collect(),
     }))
 }

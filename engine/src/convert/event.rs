@@ -28,12 +28,7 @@ pub fn event_to(event: &Event) -> v1::Event {
 
 /// Converts an event for storage. Its number and times are left out, because the part and the decision have them.
 pub fn event_to_stored(event: &Event) -> v1::Event {
-    v1::Event {
-        number: 0,
-        at: 0,
-        occurred: 0,
-        what: Some(what_to(&event.what)),
-    }
+    v1::Event { number: 0, at: 0, occurred: 0, what: Some(what_to(&event.what)) }
 }
 
 pub fn event_from_stored(
@@ -42,126 +37,81 @@ pub fn event_from_stored(
     at: Time,
     occurred: Time,
 ) -> Result<Event, Unreadable> {
-    Ok(Event {
-        number,
-        at,
-        occurred,
-        what: what_from(need(event.what, "an event")?)?,
-    })
+    Ok(Event { number, at, occurred, what: what_from(need(event.what, "an event")?)? })
 }
 
 fn what_to(what: &EventKind) -> wire::What {
     match what {
-        EventKind::Started {
-            journey,
-            version,
-            customer,
-            instance,
-            run,
-            stage,
-        } => wire::What::Started(wire::Started {
-            journey: journey.clone(),
-            version: *version,
-            customer: Some(identifier_to(customer)),
-            instance: instance.clone(),
-            run: *run,
-            stage: stage.clone(),
-        }),
-        EventKind::Fact {
-            path,
-            value,
-            changed,
-            occurred,
-        } => wire::What::Fact(wire::Fact {
+        EventKind::Started { journey, version, customer, instance, run, stage } => {
+            wire::What::Started(wire::Started {
+                journey: journey.clone(),
+                version: *version,
+                customer: Some(identifier_to(customer)),
+                instance: instance.clone(),
+                run: *run,
+                stage: stage.clone(),
+            })
+        }
+        EventKind::Fact { path, value, changed, occurred } => wire::What::Fact(wire::Fact {
             path: path.clone(),
             value: Some(value_to(value)),
             changed: *changed,
             occurred: occurred.map(|t| t.0),
         }),
-        EventKind::Variable {
-            name,
-            value,
-            changed,
-        } => wire::What::Variable(wire::Variable {
+        EventKind::Variable { name, value, changed } => wire::What::Variable(wire::Variable {
             name: name.clone(),
             value: Some(value_to(value)),
             changed: *changed,
         }),
-        EventKind::Kept { name, value } => wire::What::Kept(wire::Kept {
-            name: name.clone(),
-            value: Some(value_to(value)),
-        }),
-        EventKind::Seen { place, step } => wire::What::Seen(wire::Seen {
-            place: place.clone(),
-            step: *step,
-        }),
-        EventKind::Forgotten { place } => wire::What::Forgotten(wire::Forgotten {
-            place: place.clone(),
-        }),
-        EventKind::Moved {
-            from,
-            to,
-            visit,
-            cause,
-        } => wire::What::Moved(wire::Moved {
+        EventKind::Kept { name, value } => {
+            wire::What::Kept(wire::Kept { name: name.clone(), value: Some(value_to(value)) })
+        }
+        EventKind::Seen { place, step } => {
+            wire::What::Seen(wire::Seen { place: place.clone(), step: *step })
+        }
+        EventKind::Forgotten { place } => {
+            wire::What::Forgotten(wire::Forgotten { place: place.clone() })
+        }
+        EventKind::Moved { from, to, visit, cause } => wire::What::Moved(wire::Moved {
             from: from.clone(),
             to: to.clone(),
             visit: *visit,
             cause: Some(cause_to(cause)),
         }),
         EventKind::Migrated(migrated) => wire::What::Migrated(migrated_to(migrated)),
-        EventKind::TimerArmed(timer) => wire::What::TimerArmed(wire::TimerArmed {
-            timer: Some(timer_to(timer)),
-        }),
-        EventKind::TimerFired {
-            visit,
-            place,
-            round,
-        } => wire::What::TimerFired(timer_ref(*visit, place, *round)),
-        EventKind::TimerCancelled {
-            visit,
-            place,
-            round,
-        } => wire::What::TimerCancelled(timer_ref(*visit, place, *round)),
-        EventKind::Acted { place } => wire::What::Acted(wire::Acted {
-            place: place.clone(),
-        }),
+        EventKind::TimerArmed(timer) => {
+            wire::What::TimerArmed(wire::TimerArmed { timer: Some(timer_to(timer)) })
+        }
+        EventKind::TimerFired { visit, place, round } => {
+            wire::What::TimerFired(timer_ref(*visit, place, *round))
+        }
+        EventKind::TimerCancelled { visit, place, round } => {
+            wire::What::TimerCancelled(timer_ref(*visit, place, *round))
+        }
+        EventKind::Acted { place } => wire::What::Acted(wire::Acted { place: place.clone() }),
         EventKind::Action(action) => wire::What::Action(action_to(action)),
-        EventKind::Attempted {
-            action,
-            attempt,
-            error,
-            next,
-            postponed,
-        } => wire::What::Attempted(wire::Attempted {
-            action: *action,
-            attempt: *attempt,
-            error: error.clone(),
-            next: next.0,
-            postponed: *postponed,
-        }),
-        EventKind::Settled {
-            action,
-            attempt,
-            outcome,
-        } => wire::What::Settled(wire::Settled {
+        EventKind::Attempted { action, attempt, error, next, postponed } => {
+            wire::What::Attempted(wire::Attempted {
+                action: *action,
+                attempt: *attempt,
+                error: error.clone(),
+                next: next.0,
+                postponed: *postponed,
+            })
+        }
+        EventKind::Settled { action, attempt, outcome } => wire::What::Settled(wire::Settled {
             action: *action,
             attempt: *attempt,
             outcome: Some(outcome_to(outcome)),
         }),
-        EventKind::Unmatched { kind } => wire::What::Unmatched(wire::Unmatched {
-            r#type: kind.clone(),
-        }),
+        EventKind::Unmatched { kind } => {
+            wire::What::Unmatched(wire::Unmatched { r#type: kind.clone() })
+        }
         EventKind::Assigned(assigned) => wire::What::Assigned(assigned_to(assigned)),
-        EventKind::GoalReached { within, stage } => wire::What::GoalReached(wire::GoalReached {
-            within: *within,
-            stage: stage.clone(),
-        }),
-        EventKind::Credited {
-            split,
-            group,
-            version,
-        } => wire::What::Credited(wire::Credited {
+        EventKind::GoalReached { within, stage } => {
+            wire::What::GoalReached(wire::GoalReached { within: *within, stage: stage.clone() })
+        }
+        EventKind::Credited { split, group, version } => wire::What::Credited(wire::Credited {
             split: split.clone(),
             group: group.clone(),
             version: *version,
@@ -170,24 +120,16 @@ fn what_to(what: &EventKind) -> wire::What {
             patterns: patterns.iter().map(pattern_to).collect(),
         }),
         EventKind::Inherited(inherited) => wire::What::Inherited(inherited_to(inherited)),
-        EventKind::Unrendered {
-            action,
-            error,
-            context,
-        } => wire::What::Unrendered(Box::new(wire::Unrendered {
-            action: Some(action_to(action)),
-            error: error.clone(),
-            context: Some(context_to(context)),
-        })),
-        EventKind::Overdue { place } => wire::What::Overdue(wire::Overdue {
-            place: place.clone(),
-        }),
+        EventKind::Unrendered { action, error, context } => {
+            wire::What::Unrendered(Box::new(wire::Unrendered {
+                action: Some(action_to(action)),
+                error: error.clone(),
+                context: Some(context_to(context)),
+            }))
+        }
+        EventKind::Overdue { place } => wire::What::Overdue(wire::Overdue { place: place.clone() }),
         EventKind::Stalled => wire::What::Stalled(wire::Stalled {}),
-        EventKind::Incident {
-            place,
-            message,
-            action,
-        } => wire::What::Incident(wire::Incident {
+        EventKind::Incident { place, message, action } => wire::What::Incident(wire::Incident {
             place: place.clone(),
             message: message.clone(),
             action: *action,
@@ -198,11 +140,7 @@ fn what_to(what: &EventKind) -> wire::What {
                 by: by.as_ref().map(by_to),
             })
         }
-        EventKind::Retried {
-            action,
-            new_key,
-            by,
-        } => wire::What::Retried(wire::Retried {
+        EventKind::Retried { action, new_key, by } => wire::What::Retried(wire::Retried {
             action: *action,
             new_key: *new_key,
             by: Some(by_to(by)),
@@ -212,42 +150,30 @@ fn what_to(what: &EventKind) -> wire::What {
             to: to.clone(),
             by: Some(by_to(by)),
         }),
-        EventKind::Skipped { action, by } => wire::What::Skipped(wire::Skipped {
-            action: *action,
-            by: Some(by_to(by)),
-        }),
-        EventKind::Held { actor, reason } => wire::What::Held(v1::By {
-            actor: actor.clone(),
-            reason: reason.clone(),
-        }),
-        EventKind::Resumed { actor, reason } => wire::What::Resumed(v1::By {
-            actor: actor.clone(),
-            reason: reason.clone(),
-        }),
+        EventKind::Skipped { action, by } => {
+            wire::What::Skipped(wire::Skipped { action: *action, by: Some(by_to(by)) })
+        }
+        EventKind::Held { actor, reason } => {
+            wire::What::Held(v1::By { actor: actor.clone(), reason: reason.clone() })
+        }
+        EventKind::Resumed { actor, reason } => {
+            wire::What::Resumed(v1::By { actor: actor.clone(), reason: reason.clone() })
+        }
         EventKind::SignalWaits(signal) => wire::What::SignalWaits(signal_to(signal)),
         EventKind::SignalTaken => wire::What::SignalTaken(wire::SignalTaken {}),
-        EventKind::TimerWaits {
-            visit,
-            place,
-            round,
-        } => wire::What::TimerWaits(timer_ref(*visit, place, *round)),
-        EventKind::Ended {
-            status,
-            stage,
-            outcome,
-            by,
-            lapsed,
-        } => wire::What::Ended(wire::Ended {
+        EventKind::TimerWaits { visit, place, round } => {
+            wire::What::TimerWaits(timer_ref(*visit, place, *round))
+        }
+        EventKind::Ended { status, stage, outcome, by, lapsed } => wire::What::Ended(wire::Ended {
             lapsed: *lapsed,
             status: status_to(*status) as i32,
             outcome: outcome.clone(),
             by: by.as_ref().map(by_to),
             stage: stage.clone(),
         }),
-        EventKind::Refused { kind, reason } => wire::What::Refused(wire::Refused {
-            r#type: kind.clone(),
-            reason: reason.clone(),
-        }),
+        EventKind::Refused { kind, reason } => {
+            wire::What::Refused(wire::Refused { r#type: kind.clone(), reason: reason.clone() })
+        }
     }
 }
 
@@ -272,14 +198,10 @@ fn what_from(what: wire::What) -> Result<EventKind, Unreadable> {
             value: value_from(need(v.value, "the value of a variable")?)?,
             changed: v.changed,
         },
-        wire::What::Kept(k) => EventKind::Kept {
-            name: k.name,
-            value: value_from(need(k.value, "a kept value")?)?,
-        },
-        wire::What::Seen(s) => EventKind::Seen {
-            place: s.place,
-            step: s.step,
-        },
+        wire::What::Kept(k) => {
+            EventKind::Kept { name: k.name, value: value_from(need(k.value, "a kept value")?)? }
+        }
+        wire::What::Seen(s) => EventKind::Seen { place: s.place, step: s.step },
         wire::What::Forgotten(f) => EventKind::Forgotten { place: f.place },
         wire::What::Moved(m) => EventKind::Moved {
             from: m.from,
@@ -289,16 +211,12 @@ fn what_from(what: wire::What) -> Result<EventKind, Unreadable> {
         },
         wire::What::Migrated(m) => EventKind::Migrated(Box::new(migrated_from(m)?)),
         wire::What::TimerArmed(t) => EventKind::TimerArmed(timer_from(need(t.timer, "a timer")?)?),
-        wire::What::TimerFired(t) => EventKind::TimerFired {
-            visit: t.visit,
-            place: t.place,
-            round: t.round,
-        },
-        wire::What::TimerCancelled(t) => EventKind::TimerCancelled {
-            visit: t.visit,
-            place: t.place,
-            round: t.round,
-        },
+        wire::What::TimerFired(t) => {
+            EventKind::TimerFired { visit: t.visit, place: t.place, round: t.round }
+        }
+        wire::What::TimerCancelled(t) => {
+            EventKind::TimerCancelled { visit: t.visit, place: t.place, round: t.round }
+        }
         wire::What::Acted(a) => EventKind::Acted { place: a.place },
         wire::What::Action(a) => EventKind::Action(action_from(a)?),
         wire::What::Attempted(a) => EventKind::Attempted {
@@ -315,15 +233,10 @@ fn what_from(what: wire::What) -> Result<EventKind, Unreadable> {
         },
         wire::What::Unmatched(u) => EventKind::Unmatched { kind: u.r#type },
         wire::What::Assigned(assigned) => EventKind::Assigned(assigned_from(assigned)),
-        wire::What::GoalReached(g) => EventKind::GoalReached {
-            within: g.within,
-            stage: g.stage,
-        },
-        wire::What::Credited(c) => EventKind::Credited {
-            split: c.split,
-            group: c.group,
-            version: c.version,
-        },
+        wire::What::GoalReached(g) => EventKind::GoalReached { within: g.within, stage: g.stage },
+        wire::What::Credited(c) => {
+            EventKind::Credited { split: c.split, group: c.group, version: c.version }
+        }
         wire::What::TimeRepaired(repaired) => EventKind::TimeRepaired {
             patterns: repaired.patterns.into_iter().map(pattern_from).collect(),
         },
@@ -335,15 +248,12 @@ fn what_from(what: wire::What) -> Result<EventKind, Unreadable> {
         },
         wire::What::Overdue(o) => EventKind::Overdue { place: o.place },
         wire::What::Stalled(_) => EventKind::Stalled,
-        wire::What::Incident(i) => EventKind::Incident {
-            place: i.place,
-            message: i.message,
-            action: i.action,
-        },
-        wire::What::IncidentCleared(c) => EventKind::IncidentCleared {
-            incident: c.incident,
-            by: c.by.map(by_from),
-        },
+        wire::What::Incident(i) => {
+            EventKind::Incident { place: i.place, message: i.message, action: i.action }
+        }
+        wire::What::IncidentCleared(c) => {
+            EventKind::IncidentCleared { incident: c.incident, by: c.by.map(by_from) }
+        }
         wire::What::Retried(r) => EventKind::Retried {
             action: r.action,
             new_key: r.new_key,
@@ -358,21 +268,13 @@ fn what_from(what: wire::What) -> Result<EventKind, Unreadable> {
             action: s.action,
             by: by_from(need(s.by, "the author of a skip")?),
         },
-        wire::What::Held(by) => EventKind::Held {
-            actor: by.actor,
-            reason: by.reason,
-        },
-        wire::What::Resumed(by) => EventKind::Resumed {
-            actor: by.actor,
-            reason: by.reason,
-        },
+        wire::What::Held(by) => EventKind::Held { actor: by.actor, reason: by.reason },
+        wire::What::Resumed(by) => EventKind::Resumed { actor: by.actor, reason: by.reason },
         wire::What::SignalWaits(s) => EventKind::SignalWaits(Box::new(signal_from_stored(s)?)),
         wire::What::SignalTaken(_) => EventKind::SignalTaken,
-        wire::What::TimerWaits(t) => EventKind::TimerWaits {
-            visit: t.visit,
-            place: t.place,
-            round: t.round,
-        },
+        wire::What::TimerWaits(t) => {
+            EventKind::TimerWaits { visit: t.visit, place: t.place, round: t.round }
+        }
         wire::What::Ended(e) => EventKind::Ended {
             status: status_from(e.status)?,
             stage: e.stage,
@@ -380,33 +282,20 @@ fn what_from(what: wire::What) -> Result<EventKind, Unreadable> {
             lapsed: e.lapsed,
             by: e.by.map(by_from),
         },
-        wire::What::Refused(r) => EventKind::Refused {
-            kind: r.r#type,
-            reason: r.reason,
-        },
+        wire::What::Refused(r) => EventKind::Refused { kind: r.r#type, reason: r.reason },
     })
 }
 
 fn timer_ref(visit: u32, place: &str, round: u32) -> wire::TimerRef {
-    wire::TimerRef {
-        visit,
-        place: place.to_owned(),
-        round,
-    }
+    wire::TimerRef { visit, place: place.to_owned(), round }
 }
 
 pub fn by_to(by: &By) -> v1::By {
-    v1::By {
-        actor: by.actor.clone(),
-        reason: by.reason.clone(),
-    }
+    v1::By { actor: by.actor.clone(), reason: by.reason.clone() }
 }
 
 pub fn by_from(by: v1::By) -> By {
-    By {
-        actor: by.actor,
-        reason: by.reason,
-    }
+    By { actor: by.actor, reason: by.reason }
 }
 
 fn cause_to(cause: &Cause) -> wire::Cause {
@@ -418,11 +307,7 @@ fn cause_to(cause: &Cause) -> wire::Cause {
         Cause::Split { place } => (v1::CauseKind::Split, place.as_str(), None),
         Cause::Override(by) => (v1::CauseKind::Override, "", Some(by_to(by))),
     };
-    wire::Cause {
-        kind: kind as i32,
-        place: place.to_owned(),
-        by,
-    }
+    wire::Cause { kind: kind as i32, place: place.to_owned(), by }
 }
 
 fn cause_from(cause: wire::Cause) -> Result<Cause, Unreadable> {
@@ -443,10 +328,7 @@ fn cause_from(cause: wire::Cause) -> Result<Cause, Unreadable> {
 }
 
 fn unknown(what: &'static str, number: i32) -> Unreadable {
-    Unreadable {
-        what,
-        why: format!("kind {number} is not known to this version"),
-    }
+    Unreadable { what, why: format!("kind {number} is not known to this version") }
 }
 
 pub fn status_to(status: Status) -> v1::Status {
@@ -553,9 +435,7 @@ fn outcome_to(outcome: &ActionOutcome) -> wire::ActionOutcome {
         ActionOutcome::Failed { error } => Outcome::Failed(error.clone()),
         ActionOutcome::Skipped { reason } => Outcome::Skipped(reason.clone()),
     };
-    wire::ActionOutcome {
-        outcome: Some(outcome),
-    }
+    wire::ActionOutcome { outcome: Some(outcome) }
 }
 
 fn outcome_from(outcome: wire::ActionOutcome) -> Result<ActionOutcome, Unreadable> {

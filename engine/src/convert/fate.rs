@@ -11,10 +11,9 @@ pub fn fate_to(fate: Fate) -> v1::Fate {
         Fate::Moved { from, to, via } => w::Fate::Moved(w::Moved { from, to, via }),
         Fate::Recorded => w::Fate::Recorded(w::Recorded {}),
         Fate::Started { stage, via } => w::Fate::Started(w::Started { stage, via }),
-        Fate::Exited { stage, outcome } => w::Fate::Exited(w::Exited {
-            stage,
-            outcome: outcome.unwrap_or_default(),
-        }),
+        Fate::Exited { stage, outcome } => {
+            w::Fate::Exited(w::Exited { stage, outcome: outcome.unwrap_or_default() })
+        }
         Fate::Unmatched => w::Fate::Unmatched(w::Unmatched {}),
         Fate::Ended => w::Fate::Ended(w::Ended {}),
         Fate::Refused { reason } => w::Fate::Refused(w::Refused { reason }),

@@ -33,15 +33,9 @@ pub(super) fn inherited_from(event: v1::event::Inherited) -> Result<Inherited, U
 }
 
 pub(super) fn milestone_to(milestone: &Milestone) -> stored::Milestone {
-    stored::Milestone {
-        occurred: milestone.occurred.0,
-        stage: milestone.stage.clone(),
-    }
+    stored::Milestone { occurred: milestone.occurred.0, stage: milestone.stage.clone() }
 }
 
 pub(super) fn milestone_from(milestone: stored::Milestone) -> Milestone {
-    Milestone {
-        occurred: Time(milestone.occurred),
-        stage: milestone.stage,
-    }
+    Milestone { occurred: Time(milestone.occurred), stage: milestone.stage }
 }

@@ -34,12 +34,7 @@ fn all<T, U>(
 /// Packs a customer and executions for a merge, without the parts of the record that stay on the original shard.
 pub fn packed_to(customer: Arc<Customer>, executions: Vec<Arc<Execution>>, last_at: Time) -> Bytes {
     let empty = CustomerState::new(String::new(), Customer::new(customer.key.clone()), 0);
-    let state = CustomerState {
-        customer,
-        executions,
-        last_at,
-        ..empty
-    };
+    let state = CustomerState { customer, executions, last_at, ..empty };
     pack(&vec![state]).into()
 }
 
@@ -49,10 +44,7 @@ pub fn packed_from(packed: &[u8]) -> Result<CustomerState, Unreadable> {
 }
 
 pub fn origin_to(origin: Option<&Origin>) -> Option<stored::Origin> {
-    origin.map(|origin| stored::Origin {
-        key: Some(identifier_to(&origin.key)),
-        run: origin.run,
-    })
+    origin.map(|origin| stored::Origin { key: Some(identifier_to(&origin.key)), run: origin.run })
 }
 
 pub fn origin_from(origin: Option<stored::Origin>) -> Result<Option<Box<Origin>>, Unreadable> {
@@ -78,11 +70,7 @@ pub fn cause_to(cause: &LinkCause) -> stored::LinkCause {
     let mut to = stored::LinkCause::default();
     match cause.clone() {
         LinkCause::Signal { source, id, kind } => {
-            to.signal = Some(stored::LinkingSignal {
-                source,
-                id,
-                r#type: kind,
-            });
+            to.signal = Some(stored::LinkingSignal { source, id, r#type: kind });
         }
         LinkCause::Manual(by) => to.manual = Some(by_to(&by)),
         LinkCause::Backfill => {}
@@ -93,11 +81,9 @@ pub fn cause_to(cause: &LinkCause) -> stored::LinkCause {
 pub fn cause_from(cause: Option<stored::LinkCause>) -> LinkCause {
     let stored::LinkCause { signal, manual } = cause.unwrap_or_default();
     match (signal, manual) {
-        (Some(signal), _) => LinkCause::Signal {
-            source: signal.source,
-            id: signal.id,
-            kind: signal.r#type,
-        },
+        (Some(signal), _) => {
+            LinkCause::Signal { source: signal.source, id: signal.id, kind: signal.r#type }
+        }
         (None, Some(by)) => LinkCause::Manual(by_from(by)),
         (None, None) => LinkCause::Backfill,
     }
@@ -157,14 +143,7 @@ pub fn latest_from(list: Vec<stored::LatestValue>) -> BTreeMap<String, Latest> {
     let convert = |latest: stored::LatestValue| {
         let (value, occurred) = (latest.value, Time(latest.occurred));
         let since = latest.since.map(Time);
-        (
-            latest.name,
-            Latest {
-                value,
-                occurred,
-                since,
-            },
-        )
+        (latest.name, Latest { value, occurred, since })
     };
     list.into_iter().map(convert).collect()
 }
@@ -205,9 +184,7 @@ pub fn record_to(record: &Record) -> Option<stored::LinkRecord> {
     let adopted = record.adopted.iter();
     let mut to = stored::LinkRecord {
         revision: record.revision,
-        adopted: adopted
-            .map(|(key, revision)| merge_to(key, *revision))
-            .collect(),
+        adopted: adopted.map(|(key, revision)| merge_to(key, *revision)).collect(),
         moved: record.moved.iter().map(moved).collect(),
         detaches: record.detaches.clone(),
         ..Default::default()
@@ -233,11 +210,7 @@ pub fn record_from(record: Option<stored::LinkRecord>) -> Result<Record, Unreada
         }
     };
     let moved = |moved: stored::MovedExecution| {
-        let id = ExecutionId {
-            customer: moved.customer,
-            slot: moved.slot,
-            run: moved.run,
-        };
+        let id = ExecutionId { customer: moved.customer, slot: moved.slot, run: moved.run };
         Ok((id, required(moved.to)?))
     };
     Ok(Record {
@@ -263,10 +236,7 @@ pub fn routing_to(routing: &Routing, to: &Identifier) -> stored::SignalRouting {
 /// Reads the result of [`routing_to`].
 pub fn routing_from(routing: stored::SignalRouting) -> Result<(Routing, Identifier), Unreadable> {
     let claim = |claim: stored::MergeId| {
-        merge_from(Some(claim)).map(|(identifier, expected)| Claim {
-            identifier,
-            expected,
-        })
+        merge_from(Some(claim)).map(|(identifier, expected)| Claim { identifier, expected })
     };
     let read = Routing {
         claim: routing.claim.map(claim).transpose()?,
@@ -344,11 +314,7 @@ pub fn answer_from(answer: stored::RecordAnswer) -> Result<Answer, Unreadable> {
 
 fn resolved_from(answer: &stored::RecordAnswer) -> Result<Resolved, Unreadable> {
     let record = packed_from(&answer.packed)?;
-    Ok(Resolved {
-        customer: record.customer,
-        revision: answer.revision,
-        last_at: record.last_at,
-    })
+    Ok(Resolved { customer: record.customer, revision: answer.revision, last_at: record.last_at })
 }
 
 /// Encodes an action attempt's result, for forwarding to the record that its execution was merged
@@ -390,10 +356,7 @@ pub fn result_from(result: &stored::ForwardedResult) -> AttemptResult {
     let (text, next) = (result.text.clone(), Time(result.next));
     match result.kind() {
         Kind::Done => match sojourn_journey::value::Value::from_json(&result.result) {
-            Ok(result) => AttemptResult::Completed {
-                detail: text,
-                result,
-            },
+            Ok(result) => AttemptResult::Completed { detail: text, result },
             Err(_) => AttemptResult::Done { detail: text },
         },
         Kind::Retry => AttemptResult::Retry { error: text, next },

@@ -21,11 +21,8 @@ const CAUSES: [Cause; 7] = [
 ];
 
 /// A kind of departure is stored as its index in this list, so the order must not change.
-const KINDS: [DepartureKind; 3] = [
-    DepartureKind::Settling,
-    DepartureKind::Settled,
-    DepartureKind::Redefined,
-];
+const KINDS: [DepartureKind; 3] =
+    [DepartureKind::Settling, DepartureKind::Settled, DepartureKind::Redefined];
 
 fn departure_to(departure: &Departure) -> stored::AudienceDeparture {
     let kind = KINDS.iter().position(|kind| *kind == departure.kind);
@@ -129,10 +126,7 @@ fn tally_to(tally: &Tally) -> stored::MeasureTally {
         key: tally.key,
         gap: tally.gap.map(|time| time.0),
         failed: tally.failed.map(|time| time.0),
-        slots: numbers
-            .zip(before)
-            .map(|(n, b)| n.wrapping_sub(b))
-            .collect(),
+        slots: numbers.zip(before).map(|(n, b)| n.wrapping_sub(b)).collect(),
         totals: tally.slots.iter().map(|slot| slot.1).collect(),
     }
 }
@@ -198,13 +192,7 @@ mod tests {
                 schedule: Some(u64::MAX),
             }],
             dropped: 2,
-            departures: KINDS
-                .map(|kind| Departure {
-                    key: Key(4),
-                    at: Time(NOW),
-                    kind,
-                })
-                .into(),
+            departures: KINDS.map(|kind| Departure { key: Key(4), at: Time(NOW), kind }).into(),
             ..in_ten_audiences()
         });
         for memberships in [memberships, Memberships::default()] {

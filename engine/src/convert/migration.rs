@@ -62,10 +62,7 @@ pub(super) fn migrated_to(event: &Migrated) -> v1::event::Migrated {
 
 pub(super) fn migrated_from(event: v1::event::Migrated) -> Result<Migrated, Unreadable> {
     let action = |changed: wire::Redefined| -> Result<_, Unreadable> {
-        Ok((
-            changed.number,
-            action_from(need(changed.action, "a redefined action")?)?,
-        ))
+        Ok((changed.number, action_from(need(changed.action, "a redefined action")?)?))
     };
     let note = |note: wire::Note| -> Result<MovedNote, Unreadable> {
         Ok(MovedNote {
@@ -85,11 +82,7 @@ pub(super) fn migrated_from(event: v1::event::Migrated) -> Result<Migrated, Unre
         patterns: event.patterns.into_iter().map(pattern_from).collect(),
         stages: event.stages,
         repeats: event.repeats,
-        actions: event
-            .actions
-            .into_iter()
-            .map(action)
-            .collect::<Result<_, _>>()?,
+        actions: event.actions.into_iter().map(action).collect::<Result<_, _>>()?,
         notes: notes.map(note).collect::<Result<_, _>>()?,
         overdue: event.overdue,
         stalled: event.stalled,

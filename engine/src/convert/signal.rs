@@ -37,23 +37,16 @@ const TIME_RANGE: std::ops::RangeInclusive<i64> = -62_135_596_800_000_000..=253_
 pub fn signal_from(mut sent: v1::Signal) -> Result<Checked, Vec<Violation>> {
     let mut wrong = Vec::new();
     let mut add = |field: &str, description: String| {
-        wrong.push(Violation {
-            field: format!("signal.{field}"),
-            description,
-        });
+        wrong.push(Violation { field: format!("signal.{field}"), description });
     };
     if let Some(json) = sent.json.take() {
         if json.data.is_empty() && json.attributes.is_empty() {
-            add(
-                "json",
-                "expected JSON text in `json.data` or `json.attributes`".into(),
-            );
+            add("json", "expected JSON text in `json.data` or `json.attributes`".into());
         }
         let v1::SignalJson { data, attributes } = *json;
-        for (field, text, bytes) in [
-            ("data", data, &mut sent.data),
-            ("attributes", attributes, &mut sent.attributes),
-        ] {
+        for (field, text, bytes) in
+            [("data", data, &mut sent.data), ("attributes", attributes, &mut sent.attributes)]
+        {
             if bytes.is_empty() {
                 *bytes = text.into();
             } else if !text.is_empty() {
@@ -62,12 +55,7 @@ pub fn signal_from(mut sent: v1::Signal) -> Result<Checked, Vec<Violation>> {
         }
     }
     let mut identifiers = Vec::with_capacity(sent.identifiers.len());
-    for (i, identifier) in sent
-        .identifiers
-        .iter()
-        .take(limits::SIGNAL_IDENTIFIERS)
-        .enumerate()
-    {
+    for (i, identifier) in sent.identifiers.iter().take(limits::SIGNAL_IDENTIFIERS).enumerate() {
         match Identifier::new(&identifier.name, &identifier.value) {
             Ok(identifier) => identifiers.push(identifier),
             Err(why) => add(&format!("identifiers[{i}]"), why),
@@ -108,26 +96,18 @@ pub fn signal_from(mut sent: v1::Signal) -> Result<Checked, Vec<Violation>> {
         Err(why) => add("attributes", why.clone()),
         Ok(map) if map.len() > limits::ATTRIBUTES => add(
             "attributes",
-            format!(
-                "{} keys: expected at most {}",
-                map.len(),
-                limits::ATTRIBUTES
-            ),
+            format!("{} keys: expected at most {}", map.len(), limits::ATTRIBUTES),
         ),
         Ok(_) => {}
     }
     if let Some(time) = sent.time
         && !TIME_RANGE.contains(&time)
     {
-        add(
-            "time",
-            format!("{time} is not a time in microseconds between the years 1 and 9999"),
-        );
+        add("time", format!("{time} is not a time in microseconds between the years 1 and 9999"));
     }
-    for (field, text) in [
-        ("traceparent", &sent.traceparent),
-        ("schema_version", &sent.schema_version),
-    ] {
+    for (field, text) in
+        [("traceparent", &sent.traceparent), ("schema_version", &sent.schema_version)]
+    {
         if text.len() > 128 {
             add(field, format!("{} bytes: expected at most 128", text.len()));
         }
@@ -151,14 +131,9 @@ pub fn signal_from(mut sent: v1::Signal) -> Result<Checked, Vec<Violation>> {
         for (field, why) in more {
             // Invalid identifiers have already been reported individually.
             let named = field == "identifiers"
-                && wrong
-                    .iter()
-                    .any(|v| v.field.starts_with("signal.identifiers"));
+                && wrong.iter().any(|v| v.field.starts_with("signal.identifiers"));
             if !named {
-                wrong.push(Violation {
-                    field: format!("signal.{field}"),
-                    description: why,
-                });
+                wrong.push(Violation { field: format!("signal.{field}"), description: why });
             }
         }
     }
@@ -171,11 +146,7 @@ pub fn signal_from(mut sent: v1::Signal) -> Result<Checked, Vec<Violation>> {
     }
     sent.traceparent = trace_to(signal.trace.as_ref());
     let content = content(&sent);
-    Ok(Checked {
-        signal,
-        sent,
-        content,
-    })
+    Ok(Checked { signal, sent, content })
 }
 
 /// Hashes a signal's content, without its ID and trace context. The hash is stored, so the order and framing must not
@@ -222,11 +193,7 @@ pub fn trace_to(trace: Option<&TraceParent>) -> String {
 /// Converts a parsed signal back to protobuf, for example to store it in a held execution's queue.
 pub fn signal_to(signal: &Signal) -> v1::Signal {
     let json = |map: &BTreeMap<String, Value>| {
-        if map.is_empty() {
-            bytes::Bytes::new()
-        } else {
-            Value::Map(map.clone()).to_json().into()
-        }
+        if map.is_empty() { bytes::Bytes::new() } else { Value::Map(map.clone()).to_json().into() }
     };
     v1::Signal {
         id: signal.id.clone(),
@@ -252,10 +219,7 @@ pub fn signal_to(signal: &Signal) -> v1::Signal {
 /// Reads a stored signal, which has already been validated.
 pub fn signal_from_stored(sent: v1::Signal) -> Result<Signal, Unreadable> {
     let object = |bytes: &[u8]| {
-        object(bytes).map_err(|why| Unreadable {
-            what: "the data of a waiting signal",
-            why,
-        })
+        object(bytes).map_err(|why| Unreadable { what: "the data of a waiting signal", why })
     };
     Ok(Signal {
         data: object(&sent.data)?,

@@ -12,14 +12,11 @@ pub(super) fn assigned_to(assigned: &Assigned) -> v1::event::Assigned {
         group: assigned.group.clone(),
         version: assigned.version,
         counted: assigned.counted,
-        target: assigned
-            .target
-            .as_ref()
-            .map(|target| v1::event::assigned::Target {
-                stage: target.stage.clone(),
-                from: target.from.0,
-                until: target.until.map(|until| until.0),
-            }),
+        target: assigned.target.as_ref().map(|target| v1::event::assigned::Target {
+            stage: target.stage.clone(),
+            from: target.from.0,
+            until: target.until.map(|until| until.0),
+        }),
         credited: assigned.credited,
     }
 }
@@ -84,17 +81,11 @@ pub(super) fn counter_to((split, counts): (&String, &SplitTally)) -> stored::Spl
 
 pub(super) fn counter_from(stored: stored::SplitCounter) -> (String, SplitTally) {
     let groups = stored.groups.into_iter().map(|one| {
-        let counts = GroupTally {
-            customers: one.customers,
-            goals: one.goals,
-            targeted: one.targeted,
-        };
+        let counts =
+            GroupTally { customers: one.customers, goals: one.goals, targeted: one.targeted };
         (one.group, counts)
     });
-    let counts = SplitTally {
-        groups: groups.collect(),
-        merges_across: stored.merges_across,
-    };
+    let counts = SplitTally { groups: groups.collect(), merges_across: stored.merges_across };
     (stored.split, counts)
 }
 
@@ -118,9 +109,7 @@ pub fn period_to(period: Period) -> v1::ExperimentPeriod {
 }
 
 fn group_to(group: GroupResult) -> v1::ExperimentGroup {
-    let GroupTally {
-        customers, goals, ..
-    } = group.counts;
+    let GroupTally { customers, goals, .. } = group.counts;
     v1::ExperimentGroup {
         group: group.name,
         share: group.share,

@@ -31,32 +31,21 @@ use sojourn_proto::stored;
 use std::collections::BTreeMap;
 
 fn stamp_to(stamp: Stamp) -> stored::Stamp {
-    stored::Stamp {
-        at: stamp.at.0,
-        occurred: stamp.occurred.0,
-    }
+    stored::Stamp { at: stamp.at.0, occurred: stamp.occurred.0 }
 }
 
 fn stamp_from(stamp: stored::Stamp) -> Stamp {
-    Stamp {
-        at: Time(stamp.at),
-        occurred: Time(stamp.occurred),
-    }
+    Stamp { at: Time(stamp.at), occurred: Time(stamp.occurred) }
 }
 
 fn named_to(map: &BTreeMap<String, Value>) -> Vec<stored::Named> {
     map.iter()
-        .map(|(name, value)| stored::Named {
-            name: name.clone(),
-            value: Some(value_to(value)),
-        })
+        .map(|(name, value)| stored::Named { name: name.clone(), value: Some(value_to(value)) })
         .collect()
 }
 
 fn named_from(list: Vec<stored::Named>) -> Result<BTreeMap<String, Value>, Unreadable> {
-    list.into_iter()
-        .map(|n| Ok((n.name, value_from(need(n.value, "a named value")?)?)))
-        .collect()
+    list.into_iter().map(|n| Ok((n.name, value_from(need(n.value, "a named value")?)?))).collect()
 }
 
 /// Omits the customer key, which the enclosing record has.
@@ -92,13 +81,7 @@ pub fn execution_to(e: &Execution) -> stored::Execution {
             .iter()
             .map(|(place, seen)| stored::Pattern {
                 place: place.clone(),
-                seen: seen
-                    .iter()
-                    .map(|s| stored::Seen {
-                        step: s.step,
-                        at: s.at.0,
-                    })
-                    .collect(),
+                seen: seen.iter().map(|s| stored::Seen { step: s.step, at: s.at.0 }).collect(),
             })
             .collect(),
         timers: e.timers.iter().map(timer_to).collect(),
@@ -159,28 +142,14 @@ pub fn execution_from(
             .patterns
             .into_iter()
             .map(|p| {
-                let seen = p.seen.into_iter().map(|s| RecentSignal {
-                    step: s.step,
-                    at: Time(s.at),
-                });
+                let seen =
+                    p.seen.into_iter().map(|s| RecentSignal { step: s.step, at: Time(s.at) });
                 (p.place, seen.collect())
             })
             .collect(),
-        timers: e
-            .timers
-            .into_iter()
-            .map(timer_from)
-            .collect::<Result<_, _>>()?,
-        owed: e
-            .owed
-            .into_iter()
-            .map(owed_from)
-            .collect::<Result<_, _>>()?,
-        failed: e
-            .failed
-            .into_iter()
-            .map(failed_from)
-            .collect::<Result<_, _>>()?,
+        timers: e.timers.into_iter().map(timer_from).collect::<Result<_, _>>()?,
+        owed: e.owed.into_iter().map(owed_from).collect::<Result<_, _>>()?,
+        failed: e.failed.into_iter().map(failed_from).collect::<Result<_, _>>()?,
         overdue: e.overdue,
         stalled: e.stalled,
         incident: e.incident.map(|i| Incident {
@@ -193,11 +162,7 @@ pub fn execution_from(
         goal_in_time: e.goal_in_time,
         experiments: e.experiments.into_iter().map(assigned_from).collect(),
         hold: e.hold.map(by_from),
-        waiting: e
-            .waiting
-            .into_iter()
-            .map(signal_from_stored)
-            .collect::<Result<_, _>>()?,
+        waiting: e.waiting.into_iter().map(signal_from_stored).collect::<Result<_, _>>()?,
     })
 }
 
@@ -306,12 +271,8 @@ fn run_from(run: stored::Run) -> Result<Run, Unreadable> {
 /// Copies a `Customer` into the matching fields of its stored state.
 pub fn customer_to(customer: &Customer, into: &mut stored::CustomerState) {
     into.key = Some(identifier_to(&customer.key));
-    into.identifiers = customer
-        .identifiers
-        .iter()
-        .filter(|i| **i != customer.key)
-        .map(identifier_to)
-        .collect();
+    into.identifiers =
+        customer.identifiers.iter().filter(|i| **i != customer.key).map(identifier_to).collect();
     into.attributes = attributes_to(&customer.attributes);
     into.runs = customer.runs.iter().map(run_to).collect();
     into.links = links_to(&customer.links);
@@ -334,24 +295,13 @@ pub fn customer_from(from: &mut stored::CustomerState) -> Result<Customer, Unrea
         key,
         identifiers,
         attributes: attributes_from(std::mem::take(&mut from.attributes))?,
-        runs: std::mem::take(&mut from.runs)
-            .into_iter()
-            .map(run_from)
-            .collect::<Result<_, _>>()?,
+        runs: std::mem::take(&mut from.runs).into_iter().map(run_from).collect::<Result<_, _>>()?,
         forgotten: from.forgotten,
-        broadcasts: from
-            .broadcasts
-            .take()
-            .map(|stored| archive_from(stored).into()),
+        broadcasts: from.broadcasts.take().map(|stored| archive_from(stored).into()),
         waiting: waiting_from(std::mem::take(&mut from.waiting))?,
         assignments: assignments_from(std::mem::take(&mut from.assignments)),
         activity: activity_from(from.activity.take()),
-        audiences: from
-            .audiences
-            .take()
-            .map(memberships_from)
-            .transpose()?
-            .unwrap_or_default(),
+        audiences: from.audiences.take().map(memberships_from).transpose()?.unwrap_or_default(),
         links: links_from(from.links.take())?,
         early: std::mem::take(&mut from.early)
             .into_iter()
@@ -416,9 +366,10 @@ pub fn change_to(change: &CustomerChange) -> Option<stored::CustomerChange> {
         attributes: attributes_to(&change.attributes),
         latest: latest_to(&change.latest),
         conflicts: change.conflicts.iter().map(conflict_to).collect(),
-        early: change.early.as_ref().map(|early| stored::EarlyFacts {
-            facts: early.iter().map(early_to).collect(),
-        }),
+        early: change
+            .early
+            .as_ref()
+            .map(|early| stored::EarlyFacts { facts: early.iter().map(early_to).collect() }),
         activity: activity_to(&change.activity),
         rewind_to: change.rewind_to.map(|time| time.0),
         archived: change.archived.iter().flatten().map(archived_to).collect(),
@@ -431,22 +382,12 @@ pub fn change_from(change: stored::CustomerChange) -> Result<CustomerChange, Unr
     Ok(CustomerChange {
         // This is only reported to the sender, and is not stored.
         left_out: Vec::new(),
-        identifiers: change
-            .identifiers
-            .into_iter()
-            .map(identifier_from)
-            .collect(),
+        identifiers: change.identifiers.into_iter().map(identifier_from).collect(),
         attributes: attributes_from(change.attributes)?,
         activity: activity_from(change.activity),
         rewind_to: change.rewind_to.map(Time),
         archived: (!change.archived.is_empty())
-            .then(|| {
-                change
-                    .archived
-                    .into_iter()
-                    .map(archived_from)
-                    .collect::<Result<_, _>>()
-            })
+            .then(|| change.archived.into_iter().map(archived_from).collect::<Result<_, _>>())
             .transpose()?,
         entries: change.entries.map(entries_from).transpose()?,
         audiences: change.audiences.map(memberships_from).transpose()?,
@@ -472,10 +413,7 @@ mod tests {
     #[test]
     fn retried_and_failed_actions_survive_storage() {
         let customer = Identifier::new("id", "ann").expect("an identifier");
-        let by = || By {
-            actor: "ann".into(),
-            reason: "fixed".into(),
-        };
+        let by = || By { actor: "ann".into(), reason: "fixed".into() };
         let action = |n: u8| {
             EventKind::Action(Action {
                 place: format!("stage/one/enter/{n}"),
@@ -490,15 +428,9 @@ mod tests {
         let failed = |action: u64| EventKind::Settled {
             action,
             attempt: 8,
-            outcome: ActionOutcome::Failed {
-                error: "503".into(),
-            },
+            outcome: ActionOutcome::Failed { error: "503".into() },
         };
-        let retried = |action: u64, new_key: bool| EventKind::Retried {
-            action,
-            new_key,
-            by: by(),
-        };
+        let retried = |action: u64, new_key: bool| EventKind::Retried { action, new_key, by: by() };
         let started = EventKind::Started {
             journey: "j".into(),
             version: 1,
@@ -552,11 +484,8 @@ mod tests {
             assert_eq!(read.as_ref().ok(), Some(event));
             evolve(&mut state, event);
         }
-        let keys: Vec<(u64, u64, u32)> = state
-            .owed
-            .iter()
-            .map(|o| (o.number, o.key, o.before))
-            .collect();
+        let keys: Vec<(u64, u64, u32)> =
+            state.owed.iter().map(|o| (o.number, o.key, o.before)).collect();
         assert_eq!(keys, [(1, 9, 8), (2, 2, 8)]);
         let keys: Vec<(u64, u64)> = state.failed.iter().map(|f| (f.number, f.key)).collect();
         assert_eq!(keys, [(4, 4), (3, 11)]);
@@ -577,10 +506,7 @@ mod tests {
             occurred: Time(occurred),
         };
         for facts in [vec![early(None, 7), early(Some("o-1"), 8)], vec![]] {
-            let change = CustomerChange {
-                early: Some(facts),
-                ..CustomerChange::default()
-            };
+            let change = CustomerChange { early: Some(facts), ..CustomerChange::default() };
             let bytes = change_to(&change).expect("a change").encode_to_vec();
             let read = stored::CustomerChange::decode(bytes.as_slice()).expect("a change");
             assert_eq!(change_from(read).ok().as_ref(), Some(&change));

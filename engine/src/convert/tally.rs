@@ -13,70 +13,68 @@ pub fn tally_to(tally: &Tally) -> Vec<stored::JourneyCounters> {
     tally
         .0
         .iter()
-        .map(
-            |((workspace, journey, version), c)| stored::JourneyCounters {
-                workspace: workspace.clone(),
-                journey: journey.clone(),
-                version: *version,
-                started: c.started,
-                stages: c
-                    .stages
-                    .iter()
-                    .map(|(stage, s)| stored::StageCounters {
-                        stage: stage.clone(),
-                        here: s.here,
-                        entered: s.entered,
-                        completed: s.completed,
-                        migrated_in: s.migrated_in,
-                        migrated_out: s.migrated_out,
-                        sum_micros: s.sum_micros,
-                        sketch: Some(stored::Sketch {
-                            zero: s.time.zero,
-                            buckets: s.time.buckets.keys().copied().collect(),
-                            counts: s.time.buckets.values().copied().collect(),
-                        }),
-                    })
-                    .collect(),
-                outcomes: c
-                    .outcomes
-                    .iter()
-                    .map(|((status, outcome, stage), n)| stored::OutcomeCounter {
-                        status: status_to(*status) as i32,
-                        outcome: outcome.clone(),
-                        stage: stage.clone(),
-                        count: *n,
-                    })
-                    .collect(),
-                flows: c
-                    .flows
-                    .iter()
-                    .map(|((from, to), n)| stored::FlowCounter {
-                        from: from.clone(),
-                        to: to.clone(),
-                        count: *n,
-                        ways: c
-                            .ways
-                            .get(&(from.clone(), to.clone()))
-                            .into_iter()
-                            .flatten()
-                            .map(|(place, n)| stored::WayCounter {
-                                place: place.clone(),
-                                count: *n,
-                                agreed: agreed(c, (from, to), place),
-                            })
-                            .collect(),
-                    })
-                    .collect(),
-                overrides: c.overrides,
-                incidents: c.incidents,
-                messages: c.messages.iter().map(message_to).collect(),
-                splits: c.splits.iter().map(counter_to).collect(),
-                ways_settled: c.ways_settled,
-                waiting: c.entries.waiting,
-                hold: c.entries.hold,
-                refused: c.entries.refused,
-            },
-        )
+        .map(|((workspace, journey, version), c)| stored::JourneyCounters {
+            workspace: workspace.clone(),
+            journey: journey.clone(),
+            version: *version,
+            started: c.started,
+            stages: c
+                .stages
+                .iter()
+                .map(|(stage, s)| stored::StageCounters {
+                    stage: stage.clone(),
+                    here: s.here,
+                    entered: s.entered,
+                    completed: s.completed,
+                    migrated_in: s.migrated_in,
+                    migrated_out: s.migrated_out,
+                    sum_micros: s.sum_micros,
+                    sketch: Some(stored::Sketch {
+                        zero: s.time.zero,
+                        buckets: s.time.buckets.keys().copied().collect(),
+                        counts: s.time.buckets.values().copied().collect(),
+                    }),
+                })
+                .collect(),
+            outcomes: c
+                .outcomes
+                .iter()
+                .map(|((status, outcome, stage), n)| stored::OutcomeCounter {
+                    status: status_to(*status) as i32,
+                    outcome: outcome.clone(),
+                    stage: stage.clone(),
+                    count: *n,
+                })
+                .collect(),
+            flows: c
+                .flows
+                .iter()
+                .map(|((from, to), n)| stored::FlowCounter {
+                    from: from.clone(),
+                    to: to.clone(),
+                    count: *n,
+                    ways: c
+                        .ways
+                        .get(&(from.clone(), to.clone()))
+                        .into_iter()
+                        .flatten()
+                        .map(|(place, n)| stored::WayCounter {
+                            place: place.clone(),
+                            count: *n,
+                            agreed: agreed(c, (from, to), place),
+                        })
+                        .collect(),
+                })
+                .collect(),
+            overrides: c.overrides,
+            incidents: c.incidents,
+            messages: c.messages.iter().map(message_to).collect(),
+            splits: c.splits.iter().map(counter_to).collect(),
+            ways_settled: c.ways_settled,
+            waiting: c.entries.waiting,
+            hold: c.entries.hold,
+            refused: c.entries.refused,
+        })
         .collect()
 }
 
@@ -91,11 +89,7 @@ pub fn tally_from(list: Vec<stored::JourneyCounters>) -> Result<Tally, Unreadabl
             messages: c.messages.into_iter().map(message_from).collect(),
             splits: c.splits.into_iter().map(counter_from).collect(),
             ways_settled: c.ways_settled,
-            entries: EntryTally {
-                waiting: c.waiting,
-                hold: c.hold,
-                refused: c.refused,
-            },
+            entries: EntryTally { waiting: c.waiting, hold: c.hold, refused: c.refused },
             ..JourneyTally::default()
         };
         for s in c.stages {

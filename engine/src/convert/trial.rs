@@ -24,22 +24,10 @@ pub fn step_to(workspace: &str, step: TriedStep<'_>) -> v1::TriedStep {
         line: step.line,
         at: step.at.0,
         receipt: step.receipt.unwrap_or_default().to_owned(),
-        parts: step
-            .parts
-            .iter()
-            .map(|part| part_to(workspace, customer, part))
-            .collect(),
+        parts: step.parts.iter().map(|part| part_to(workspace, customer, part)).collect(),
         refused: step.refused.unwrap_or_default().to_owned(),
-        entries: step
-            .entries
-            .iter()
-            .map(|e| entry_to(workspace, e))
-            .collect(),
-        actions: step
-            .actions
-            .iter()
-            .map(|a| recorded_to(workspace, a))
-            .collect(),
+        entries: step.entries.iter().map(|e| entry_to(workspace, e)).collect(),
+        actions: step.actions.iter().map(|a| recorded_to(workspace, a)).collect(),
         why: step
             .execution
             .map(|(state, why)| why_to(workspace, state, JourneyState::Active, &why)),
@@ -60,11 +48,7 @@ pub fn next_to(workspace: &str, next: &Next) -> v1::TriedNext {
     };
     v1::TriedNext {
         signals: next.signals.iter().map(signal).collect(),
-        results: next
-            .results
-            .iter()
-            .map(|a| recorded_to(workspace, a))
-            .collect(),
+        results: next.results.iter().map(|a| recorded_to(workspace, a)).collect(),
         by_hand: next.by_hand.clone(),
         due: next.due.map(|t| t.0),
     }
@@ -104,15 +88,9 @@ fn entry_to(workspace: &str, entry: &TrialDecision) -> v1::TimelineEntry {
     use v1::timeline_entry::cause::Cause as To;
     let cause = match &entry.cause {
         Cause::Signal(signal) => To::Signal(signal_to(signal)),
-        Cause::Timer {
-            visit,
-            place,
-            round,
-        } => To::Timer(v1::event::TimerRef {
-            visit: *visit,
-            place: place.clone(),
-            round: *round,
-        }),
+        Cause::Timer { visit, place, round } => {
+            To::Timer(v1::event::TimerRef { visit: *visit, place: place.clone(), round: *round })
+        }
         Cause::Command(word) => To::Command((*word).to_owned()),
         Cause::Action(number) => To::Action(*number),
         Cause::Release => To::Other("release".to_owned()),
@@ -122,10 +100,7 @@ fn entry_to(workspace: &str, entry: &TrialDecision) -> v1::TimelineEntry {
         decision: String::new(),
         at: entry.at.0,
         occurred: entry.occurred.0,
-        cause: Some(v1::timeline_entry::Cause {
-            cause: Some(cause),
-            identity: false,
-        }),
+        cause: Some(v1::timeline_entry::Cause { cause: Some(cause), identity: false }),
         parts: entry
             .parts
             .iter()

@@ -15,9 +15,7 @@ pub fn value_to(value: &Value) -> v1::Value {
         Value::Double(d) => Kind::Double(*d),
         Value::String(s) => Kind::String(s.clone()),
         Value::Bytes(b) => Kind::Bytes(b.clone().into()),
-        Value::List(l) => Kind::List(v1::ListValue {
-            values: l.iter().map(value_to).collect(),
-        }),
+        Value::List(l) => Kind::List(v1::ListValue { values: l.iter().map(value_to).collect() }),
         Value::Map(m) => Kind::Map(v1::MapValue {
             fields: m.iter().map(|(k, v)| (k.clone(), value_to(v))).collect(),
         }),
@@ -35,12 +33,9 @@ pub fn value_from(value: v1::Value) -> Result<Value, Unreadable> {
         Kind::Double(d) => Value::Double(d),
         Kind::String(s) => Value::String(s),
         Kind::Bytes(b) => Value::Bytes(b.to_vec()),
-        Kind::List(l) => Value::List(
-            l.values
-                .into_iter()
-                .map(value_from)
-                .collect::<Result<_, _>>()?,
-        ),
+        Kind::List(l) => {
+            Value::List(l.values.into_iter().map(value_from).collect::<Result<_, _>>()?)
+        }
         Kind::Map(m) => Value::Map(
             m.fields
                 .into_iter()
@@ -53,16 +48,10 @@ pub fn value_from(value: v1::Value) -> Result<Value, Unreadable> {
 }
 
 pub fn identifier_to(identifier: &Identifier) -> v1::Identifier {
-    v1::Identifier {
-        name: identifier.name.clone(),
-        value: identifier.value.clone(),
-    }
+    v1::Identifier { name: identifier.name.clone(), value: identifier.value.clone() }
 }
 
 /// Reads a stored identifier, which is already normalised.
 pub fn identifier_from(identifier: v1::Identifier) -> Identifier {
-    Identifier {
-        name: identifier.name,
-        value: identifier.value,
-    }
+    Identifier { name: identifier.name, value: identifier.value }
 }

@@ -47,10 +47,7 @@ pub(super) struct AddressBook<'a> {
 
 impl<'a> AddressBook<'a> {
     pub fn new(definitions: Definitions<'a>, customer: &'a Customer) -> AddressBook<'a> {
-        let policy = definitions
-            .state
-            .contact_policies
-            .get(definitions.workspace, POLICY);
+        let policy = definitions.state.contact_policies.get(definitions.workspace, POLICY);
         let runs = customer.runs.iter();
         let mut book = AddressBook {
             definitions,
@@ -106,10 +103,7 @@ impl<'a> AddressBook<'a> {
         for field in all {
             self.note_holder(&field);
             for address in field.addresses() {
-                self.held
-                    .entry(field.name.clone())
-                    .or_default()
-                    .insert(address);
+                self.held.entry(field.name.clone()).or_default().insert(address);
             }
         }
     }
@@ -133,10 +127,7 @@ impl<'a> AddressBook<'a> {
     /// Whether an address belongs to someone else. A third party's address counts as the customer's if it is the only way to
     /// reach them.
     fn is_someone_elses(&self, address: &str) -> bool {
-        let own = self
-            .held
-            .iter()
-            .filter(|(name, _)| fields::holder(name) == Holder::Customer);
+        let own = self.held.iter().filter(|(name, _)| fields::holder(name) == Holder::Customer);
         let mut own = own.flat_map(|(_, held)| held);
         self.colleagues.contains(address)
             || (self.third_parties.contains(address)
@@ -148,9 +139,7 @@ impl<'a> AddressBook<'a> {
         let journey = space.and_then(|space| space.journeys.get(name));
         let version = version.or(journey.map(|journey| journey.live)).unwrap_or(0);
         let compiled = space.and_then(|space| space.version(name, version));
-        let defined = compiled
-            .as_deref()
-            .and_then(|c| message::action_at(c, &action.place));
+        let defined = compiled.as_deref().and_then(|c| message::action_at(c, &action.place));
         let (list, addresses) = match action.kind.destination() {
             Destination::Relay => {
                 let list =
@@ -182,13 +171,8 @@ impl<'a> AddressBook<'a> {
 
     /// The addresses that a webhook or call goes to, if it is a message.
     fn recipients_of(&self, action: &Action) -> Vec<String> {
-        let Definitions {
-            workspace, view, ..
-        } = self.definitions;
-        let is_channel = self
-            .policy
-            .as_ref()
-            .is_some_and(|policy| policy.concerns(&action.to));
+        let Definitions { workspace, view, .. } = self.definitions;
+        let is_channel = self.policy.as_ref().is_some_and(|policy| policy.concerns(&action.to));
         match recipients::declared(view, workspace, action) {
             Some(to) => Recipients::read(&to).addresses,
             None if is_channel => recipients::in_body(action).into_iter().collect(),

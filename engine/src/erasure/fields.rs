@@ -63,10 +63,7 @@ pub(super) fn holder(name: &str) -> Holder {
         Holder::Unknown
     } else if words.iter().all(|w| is_among(w, &[EMAIL, PHONE, NEUTRAL])) {
         Holder::Customer
-    } else if words
-        .iter()
-        .all(|w| is_among(w, &[EMAIL, PHONE, NEUTRAL, PURPOSE]))
-    {
+    } else if words.iter().all(|w| is_among(w, &[EMAIL, PHONE, NEUTRAL, PURPOSE])) {
         Holder::Unclear
     } else {
         Holder::Unknown
@@ -88,9 +85,7 @@ pub(super) fn is_qualified_phone(name: &str) -> bool {
     const OWN: &str = "to from recipient new old previous preferred verified order client member lead buyer guest";
     let words = words(name.rsplit('.').next().unwrap_or(name));
     words.iter().any(|word| is_among(word, &[PHONE]))
-        && !words
-            .iter()
-            .all(|word| is_among(word, &[PHONE, NEUTRAL, PURPOSE, OWN]))
+        && !words.iter().all(|word| is_among(word, &[PHONE, NEUTRAL, PURPOSE, OWN]))
 }
 
 /// A field's name without generic words such as `id` or `number`: `member` for `memberId`, and
@@ -105,9 +100,7 @@ pub(super) fn stem(name: &str) -> Option<String> {
 pub(super) fn is_person(stem: &str) -> bool {
     const PERSON: &str =
         "by who customer user username member contact person client buyer requester subscriber";
-    stem.rsplit(' ')
-        .next()
-        .is_some_and(|word| is_among(word, &[PERSON]))
+    stem.rsplit(' ').next().is_some_and(|word| is_among(word, &[PERSON]))
 }
 
 /// Whether an identifier clearly names a person, so that two values mean two people.
@@ -128,9 +121,7 @@ pub(super) fn is_for_bystander(name: &str) -> bool {
                            initiated returned cancelled canceled";
     let words = words(name);
     let is_own_act = words.iter().any(|word| is_among(word, &[OWN_ACT]));
-    words
-        .iter()
-        .any(|word| is_among(word, &[STAFF, THIRD_PARTY]) && !(is_own_act && word == "by"))
+    words.iter().any(|word| is_among(word, &[STAFF, THIRD_PARTY]) && !(is_own_act && word == "by"))
 }
 
 /// Whether an identifier names something of which one person can have several, such as an order.
@@ -148,9 +139,7 @@ pub(super) fn personal_detail(name: &str) -> Option<&'static str> {
     let mut words = words(name);
     words.retain(|word| !is_among(word, &["customer contact member person profile trait"]));
     let (name, kinds) = (words.concat(), [("name", NAME), ("date of birth", BIRTH)]);
-    kinds
-        .into_iter()
-        .find_map(|(kind, list)| is_among(&name, &[list]).then_some(kind))
+    kinds.into_iter().find_map(|(kind, list)| is_among(&name, &[list]).then_some(kind))
 }
 
 /// An identifier, or one text or number within an attribute.
@@ -164,11 +153,7 @@ pub(super) struct Field {
 
 impl Field {
     pub fn identifier(name: &str, value: &str) -> Field {
-        Field {
-            name: name.to_owned(),
-            text: value.to_owned(),
-            is_identifier: true,
-        }
+        Field { name: name.to_owned(), text: value.to_owned(), is_identifier: true }
     }
 
     /// The field's normalised addresses. Bare digits may be an ID or a date, so they count only under a name for a phone number.
@@ -176,9 +161,7 @@ impl Field {
         let is_phone = || {
             let words = words(&self.name);
             words.iter().any(|word| is_among(word, &[PHONE]))
-                && words
-                    .last()
-                    .is_some_and(|word| is_among(word, &[PHONE, NEUTRAL]))
+                && words.last().is_some_and(|word| is_among(word, &[PHONE, NEUTRAL]))
         };
         let mut found = Recipients::read(&self.text).addresses;
         found.retain(|address| {
@@ -190,11 +173,7 @@ impl Field {
     }
 
     pub fn describe(&self) -> String {
-        let kind = if self.is_identifier {
-            "identifier"
-        } else {
-            "attribute"
-        };
+        let kind = if self.is_identifier { "identifier" } else { "attribute" };
         format!("{kind} {}", self.name)
     }
 }
@@ -203,16 +182,11 @@ impl Field {
 pub(super) fn within(name: &str, value: &Value) -> Vec<Field> {
     match value {
         Value::List(items) => items.iter().flat_map(|item| within(name, item)).collect(),
-        Value::Map(map) => map
-            .iter()
-            .flat_map(|(key, item)| within(&format!("{name}.{key}"), item))
-            .collect(),
+        Value::Map(map) => {
+            map.iter().flat_map(|(key, item)| within(&format!("{name}.{key}"), item)).collect()
+        }
         Value::String(_) | Value::Int(_) | Value::Double(_) => {
-            vec![Field {
-                name: name.to_owned(),
-                text: value.to_text(),
-                is_identifier: false,
-            }]
+            vec![Field { name: name.to_owned(), text: value.to_text(), is_identifier: false }]
         }
         _ => Vec::new(),
     }
@@ -220,20 +194,12 @@ pub(super) fn within(name: &str, value: &Value) -> Vec<Field> {
 
 /// A customer's identifiers and attributes, flattened into fields.
 pub(super) fn of(customer: &Customer) -> impl Iterator<Item = Field> {
-    let identifiers = customer
-        .identifiers
-        .iter()
-        .map(|one| Field::identifier(&one.name, &one.value));
+    let identifiers =
+        customer.identifiers.iter().map(|one| Field::identifier(&one.name, &one.value));
     // A record that has reached its limit of identifiers keeps a new address only in `links.latest`.
-    let latest = customer
-        .links
-        .latest
-        .iter()
-        .map(|(name, one)| Field::identifier(name, &one.value));
-    let attributes = customer
-        .attributes
-        .iter()
-        .flat_map(|(name, one)| within(name, &one.value));
+    let latest =
+        customer.links.latest.iter().map(|(name, one)| Field::identifier(name, &one.value));
+    let attributes = customer.attributes.iter().flat_map(|(name, one)| within(name, &one.value));
     identifiers.chain(latest).chain(attributes)
 }
 
@@ -242,8 +208,7 @@ pub(super) fn of(customer: &Customer) -> impl Iterator<Item = Field> {
 pub(super) fn foreign(customer: &Customer) -> impl Iterator<Item = Field> {
     let conflicts = customer.links.conflicts.iter().map(|c| &c.identifier);
     let all = conflicts.chain(&customer.links.separated);
-    all.filter(|one| !customer.owns(one))
-        .map(|one| Field::identifier(&one.name, &one.value))
+    all.filter(|one| !customer.owns(one)).map(|one| Field::identifier(&one.name, &one.value))
 }
 
 #[cfg(test)]
@@ -253,10 +218,7 @@ mod tests {
     #[test]
     fn a_name_says_whose_address_it_holds() {
         for (names, expected) in [
-            (
-                "email,E-Mail,workEmail,phone_2,emails,profile.MobilePhone",
-                Holder::Customer,
-            ),
+            ("email,E-Mail,workEmail,phone_2,emails,profile.MobilePhone", Holder::Customer),
             ("billing_email,contact.phone", Holder::Unclear),
             ("owner_email,salesRep.email,Account Manager", Holder::Staff),
             ("referred_by,emergency_phone", Holder::ThirdParty),
@@ -270,23 +232,10 @@ mod tests {
 
     #[test]
     fn only_some_keys_clearly_name_a_person() {
-        for name in [
-            "id",
-            "member",
-            "customer_no",
-            "crm_id",
-            "userid",
-            "shop_user",
-        ] {
+        for name in ["id", "member", "customer_no", "crm_id", "userid", "shop_user"] {
             assert!(names_person(name), "{name}");
         }
-        for name in [
-            "trip",
-            "orderid",
-            "ref",
-            "customer_return",
-            "anonymous_user",
-        ] {
+        for name in ["trip", "orderid", "ref", "customer_return", "anonymous_user"] {
             assert!(!names_person(name), "{name}");
         }
     }
@@ -299,11 +248,7 @@ mod tests {
             ("customer_no", "0031612345678", 0),
             ("phone_verified_at", "2026-01-02", 0),
         ] {
-            assert_eq!(
-                Field::identifier(name, text).addresses().len(),
-                count,
-                "{name}"
-            );
+            assert_eq!(Field::identifier(name, text).addresses().len(), count, "{name}");
         }
     }
 }

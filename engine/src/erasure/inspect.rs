@@ -103,9 +103,7 @@ pub fn inspect(
         // Suppress the current address even if another customer owns it as an identifier, because
         // this customer's messages still go there.
         let current = ADDRESSES.iter().filter_map(|name| customer.address(name));
-        let current = current
-            .flat_map(|text| Recipients::read(&text).addresses)
-            .collect();
+        let current = current.flat_map(|text| Recipients::read(&text).addresses).collect();
         found.opted_out = addresses.union(&current).map(hashed).collect();
         found.opted_out_at = at;
     }
@@ -113,10 +111,7 @@ pub fn inspect(
     found.emails = addresses_of(customer, EMAIL).iter().map(hashed).collect();
     let mut person = Person::new(workspace);
     customer.owned().for_each(|one| person.add_identifier(one));
-    customer
-        .identifiers
-        .iter()
-        .for_each(|one| person.add_doubtful(one));
+    customer.identifiers.iter().for_each(|one| person.add_doubtful(one));
     for address in &addresses {
         let listed = definitions.state.listed_form(workspace, address);
         person.add_address(listed.as_ref().unwrap_or(address));

@@ -40,14 +40,9 @@ pub fn only_opts_out(signal: &Signal) -> bool {
 pub fn addresses(signal: &Signal) -> Vec<String> {
     let identifiers = signal.identifiers.iter();
     let identifiers = identifiers.filter(|i| ADDRESSES.contains(&i.name.as_str()));
-    let attributes = ADDRESSES
-        .iter()
-        .filter_map(|name| signal.attributes.get(*name));
+    let attributes = ADDRESSES.iter().filter_map(|name| signal.attributes.get(*name));
     // The signal of an unsubscribe link names the address that received it.
-    let to = signal
-        .data
-        .get("to")
-        .filter(|_| signal.kind == consent::UNSUBSCRIBED_SIGNAL);
+    let to = signal.data.get("to").filter(|_| signal.kind == consent::UNSUBSCRIBED_SIGNAL);
     let others = attributes.chain(to).map(|value| value.to_text());
     identifiers.map(|i| i.value.clone()).chain(others).collect()
 }
@@ -77,12 +72,9 @@ mod tests {
         ] {
             assert!(is_delivery_report(kind), "{kind}");
         }
-        for kind in [
-            "shop.opened",
-            "chat.message.sent",
-            "email.subscribed",
-            "twilio.message.received",
-        ] {
+        for kind in
+            ["shop.opened", "chat.message.sent", "email.subscribed", "twilio.message.received"]
+        {
             assert!(!is_delivery_report(kind), "{kind}");
         }
     }

@@ -53,9 +53,7 @@ enum Term {
 impl Term {
     fn of(self, workspace: &str, parts: &[&str]) -> u64 {
         let parts = std::iter::once(&workspace).chain(parts);
-        parts.fold(self as u64, |hash, part| {
-            xxh3_64_with_seed(part.as_bytes(), hash)
-        })
+        parts.fold(self as u64, |hash, part| xxh3_64_with_seed(part.as_bytes(), hash))
     }
 }
 
@@ -95,10 +93,7 @@ pub struct Person {
 impl Person {
     /// Creates a matcher that matches nothing until identifiers or addresses are added.
     pub fn new(workspace: &str) -> Person {
-        Person {
-            workspace: workspace.to_owned(),
-            ..Person::default()
-        }
+        Person { workspace: workspace.to_owned(), ..Person::default() }
     }
 
     /// The person whom an erasure removed.
@@ -129,12 +124,10 @@ impl Person {
         self.terms.extend(self.terms_of(identifier));
         self.add_doubtful(identifier);
         if !fields::is_thing(&identifier.name) {
-            self.terms
-                .insert(Term::Stem.of(&self.workspace, &[&stem_of(&identifier.name)]));
+            self.terms.insert(Term::Stem.of(&self.workspace, &[&stem_of(&identifier.name)]));
         }
         if fields::stem(&identifier.name).is_some() && !fields::is_thing(&identifier.name) {
-            self.terms
-                .insert(Term::Name.of(&self.workspace, &[&identifier.name]));
+            self.terms.insert(Term::Name.of(&self.workspace, &[&identifier.name]));
         }
     }
 
@@ -142,16 +135,13 @@ impl Person {
     pub fn has_other_value(&self, name: &str, value: &str) -> bool {
         let (workspace, stem) = (&self.workspace, stem_of(name));
         self.terms.contains(&Term::Stem.of(workspace, &[&stem]))
-            && !self
-                .terms
-                .contains(&Term::Named.of(workspace, &[&stem, value]))
+            && !self.terms.contains(&Term::Named.of(workspace, &[&stem, value]))
     }
 
     /// Adds an identifier that others may have too, such as a company's.
     pub fn add_doubtful(&mut self, identifier: &Identifier) {
         if identifier.value.len() >= NOTABLE_BYTES && address_of(identifier).is_none() {
-            self.terms
-                .insert(Term::Loose.of(&self.workspace, &[&identifier.value]));
+            self.terms.insert(Term::Loose.of(&self.workspace, &[&identifier.value]));
         }
     }
 
@@ -165,8 +155,7 @@ impl Person {
 
     /// Adds a normalised address.
     pub fn add_address(&mut self, address: &str) {
-        self.addresses
-            .insert(hashed_address(&self.workspace, address));
+        self.addresses.insert(hashed_address(&self.workspace, address));
         for form in spellings(address) {
             self.terms.insert(Term::Phone.of(&self.workspace, &[&form]));
         }
@@ -187,10 +176,7 @@ impl Person {
     /// Whether and how some data concerns this person.
     pub fn find_in(&self, content: &Content) -> Option<Match> {
         let has_any = |terms: &BTreeSet<u64>| !self.terms.is_disjoint(terms);
-        let is_named = content
-            .named
-            .iter()
-            .any(|(_, value)| self.terms.contains(value));
+        let is_named = content.named.iter().any(|(_, value)| self.terms.contains(value));
         let is_identified = has_any(&content.identifiers)
             || (has_any(&content.personal) && !self.sees_other_address(content));
         if is_named || (is_identified && !self.sees_other_key(content, &content.stems)) {
@@ -212,18 +198,12 @@ impl Person {
     }
 
     fn sees_other_address(&self, content: &Content) -> bool {
-        content
-            .addresses
-            .values()
-            .any(|one| one.is_evident && !self.has(one))
+        content.addresses.values().any(|one| one.is_evident && !self.has(one))
     }
 
     fn has(&self, address: &content::Address) -> bool {
         self.terms.contains(&address.term)
-            || address
-                .hashes
-                .iter()
-                .any(|hash| self.addresses.contains(hash))
+            || address.hashes.iter().any(|hash| self.addresses.contains(hash))
     }
 
     fn sees_other_key(&self, content: &Content, fields: &BTreeSet<(u64, u64)>) -> bool {
@@ -259,10 +239,7 @@ fn spellings(address: &str) -> BTreeSet<String> {
 
 /// Whether a value is too long to be an amount, a date or a word.
 fn is_unique(value: &str) -> bool {
-    let shortest = match (
-        value.contains(char::is_alphabetic),
-        value.contains(char::is_numeric),
-    ) {
+    let shortest = match (value.contains(char::is_alphabetic), value.contains(char::is_numeric)) {
         (true, true) => 6,
         (false, true) => 9,
         (_, false) => 14,
@@ -289,11 +266,7 @@ mod tests {
         person.add_other(&Identifier::new("user", "U-20088").unwrap());
         let check = |expected: Option<Match>, texts: &[&str]| {
             for text in texts {
-                assert_eq!(
-                    person.find_in(&Content::of("default", text)),
-                    expected,
-                    "{text}"
-                );
+                assert_eq!(person.find_in(&Content::of("default", text)), expected, "{text}");
             }
         };
         check(
@@ -321,10 +294,7 @@ mod tests {
         );
         check(
             Some(Match::Bystander),
-            &[
-                r#"{"name":"Bo","referrer":"ann@example.org"}"#,
-                "name=Bo&cc=ann%40example.org",
-            ],
+            &[r#"{"name":"Bo","referrer":"ann@example.org"}"#, "name=Bo&cc=ann%40example.org"],
         );
         check(
             Some(Match::Possible),
@@ -360,13 +330,7 @@ mod tests {
         for name in ["ann@example.org", r#"seen["+44 7700 900123"].at"#] {
             assert!(has_address(name), "{name}");
         }
-        for name in [
-            "@type",
-            "members@odata.count",
-            "members@delta",
-            "+1",
-            "360012345678",
-        ] {
+        for name in ["@type", "members@odata.count", "members@delta", "+1", "360012345678"] {
             assert!(!has_address(name), "{name}");
         }
     }

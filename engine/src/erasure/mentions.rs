@@ -68,10 +68,8 @@ impl Mentions {
     /// # Errors
     /// The decision cannot be read.
     pub fn redact(&self, bytes: &Bytes) -> Result<Option<Bytes>, Unreadable> {
-        let mut decision = stored::Decision::decode(bytes.clone()).map_err(|e| Unreadable {
-            what: "a decision",
-            why: e.to_string(),
-        })?;
+        let mut decision = stored::Decision::decode(bytes.clone())
+            .map_err(|e| Unreadable { what: "a decision", why: e.to_string() })?;
         let workspace = decision.workspace.as_str();
         let mut changed = false;
         for conflict in decision.change.iter_mut().flat_map(|c| &mut c.conflicts) {
@@ -130,10 +128,7 @@ impl Mentions {
                 let rest = &note[colon + 1..];
                 let ends = rest.match_indices([' ', ',']).map(|(end, _)| end);
                 ends.chain([rest.len()]).any(|end| {
-                    let key = Identifier {
-                        name: name.to_owned(),
-                        value: rest[..end].to_owned(),
-                    };
+                    let key = Identifier { name: name.to_owned(), value: rest[..end].to_owned() };
                     self.has(RecordId::of(workspace, &key), at)
                 })
             })

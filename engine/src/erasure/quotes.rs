@@ -33,10 +33,7 @@ pub fn unquoted(stored: &stored::PutEndpoint) -> Option<stored::PutEndpoint> {
         return None;
     }
     why.truncate(kept);
-    Some(stored::PutEndpoint {
-        endpoint: endpoint.encode_to_vec().into(),
-        ..stored.clone()
-    })
+    Some(stored::PutEndpoint { endpoint: endpoint.encode_to_vec().into(), ..stored.clone() })
 }
 
 #[cfg(test)]
@@ -47,14 +44,8 @@ mod tests {
     fn an_error_keeps_its_status_code_but_not_the_quoted_reply() {
         for (kept, quote) in [
             ("http://crm:80 answered 410 Gone", ": ann answered 200: no"),
-            (
-                "operation `send`: https://sms answered 503 Service Unavailable",
-                ": +31612345678",
-            ),
-            (
-                "smtp://mail:25: RCPT TO was refused: 421",
-                " <ann@example.org>: busy",
-            ),
+            ("operation `send`: https://sms answered 503 Service Unavailable", ": +31612345678"),
+            ("smtp://mail:25: RCPT TO was refused: 421", " <ann@example.org>: busy"),
             ("http://crm answered 303 See Other", " to /ann: redirects"),
             ("DATA got an unexpected reply: 252", " ann"),
             ("connecting failed: Connection refused", ""),

@@ -81,9 +81,7 @@ pub fn for_actor(
 /// The index in `bucket` of the tombstone of the decision's customer, if they were erased.
 pub(crate) fn place(bucket: &Bucket, decision: &Decision) -> Option<usize> {
     let id = || RecordId::of(&decision.workspace, &decision.customer);
-    bucket
-        .iter()
-        .position(|c| c.is_tombstone() && c.id() == id())
+    bucket.iter().position(|c| c.is_tombstone() && c.id() == id())
 }
 
 /// If `record` is a tombstone, turns it into an empty customer for `decision` and returns true.
@@ -136,15 +134,11 @@ pub(crate) fn apply(
     state.count_hourly(decision, hourly_since, exits);
     if let Some(record) = record {
         let awaited = record.customer.awaited_journeys();
-        state
-            .counters
-            .count_waiting(&decision.workspace, &awaited, &Default::default());
+        state.counters.count_waiting(&decision.workspace, &awaited, &Default::default());
     }
     replace(state, index, decision, step)?;
     state.customers = state.customers.saturating_sub(u64::from(step.was_customer));
-    state
-        .audiences
-        .remove(&decision.workspace, step.audiences.iter().copied());
+    state.audiences.remove(&decision.workspace, step.audiences.iter().copied());
     state.merge_steps += 1;
     state.last_at = state.last_at.max(decision.at);
     state.stale_base = index;
@@ -175,10 +169,7 @@ pub(crate) fn replace(
 ) -> Result<(), Unreadable> {
     let id = need(RecordId::parse(&step.record), "an erased record")?;
     if let Some(Slot::Evicted(..)) = state.buckets.get(&id.hash) {
-        state.put(
-            id.hash,
-            Slot::Packed(crate::shard::customer::pack(&Vec::new()).into()),
-        );
+        state.put(id.hash, Slot::Packed(crate::shard::customer::pack(&Vec::new()).into()));
     }
     let mut customer = Customer::new(id.key());
     customer.forgotten = step.highest_run;
@@ -209,9 +200,7 @@ pub(crate) fn step_for(
     request: &stored::EraseRecord,
 ) -> stored::EraseRecord {
     let erased_at = record.and_then(|record| record.erased_at);
-    let counted_in = record
-        .iter()
-        .flat_map(|record| record.customer.audiences.counted_in());
+    let counted_in = record.iter().flat_map(|record| record.customer.audiences.counted_in());
     stored::EraseRecord {
         at: erased_at.map_or(request.at, |earlier| earlier.0.max(request.at)),
         revision: Some(record.map_or(0, |record| record.linking.revision)),

@@ -118,12 +118,7 @@ fn to_json(kind: &str, decision: &Decision, part: &DecisionPart, event: &Event) 
 fn data(what: &EventKind) -> Value {
     match what {
         EventKind::Started { version, stage, .. } => json!({ "version": version, "stage": stage }),
-        EventKind::Moved {
-            from,
-            to,
-            visit,
-            cause,
-        } => {
+        EventKind::Moved { from, to, visit, cause } => {
             let is_manual = matches!(cause, event::Cause::Override(_));
             let transition = (!is_manual).then(|| cause.place());
             let cause = crate::export::cause_word(cause);
@@ -134,12 +129,9 @@ fn data(what: &EventKind) -> Value {
             "from": migrated.from_stage, "to": migrated.stage,
         }),
         EventKind::GoalReached { within, stage } => json!({ "stage": stage, "in_time": within }),
-        EventKind::Ended {
-            status,
-            stage,
-            outcome,
-            ..
-        } => json!({ "status": status.word(), "stage": stage, "outcome": outcome }),
+        EventKind::Ended { status, stage, outcome, .. } => {
+            json!({ "status": status.word(), "stage": stage, "outcome": outcome })
+        }
         _ => Value::Null,
     }
 }

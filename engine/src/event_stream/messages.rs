@@ -122,12 +122,8 @@ pub(super) fn selected(
         if names(stream, type_of(event))
             && (stream.journeys.is_empty() || stream.journeys.contains(&event.journey))
         {
-            let mut json = envelope(
-                event_id(decision, event),
-                type_of(event),
-                Time(event.time),
-                data(event),
-            );
+            let mut json =
+                envelope(event_id(decision, event), type_of(event), Time(event.time), data(event));
             json["journey"] = json!(event.journey);
             json["instance"] = json!(event.instance);
             json["execution"] = json!(optional(execution_of(event)));
@@ -136,11 +132,7 @@ pub(super) fn selected(
     }
     if let Some((kind, data)) = consent(decision).filter(|(kind, _)| names(stream, kind)) {
         let id = id_of(&format!("{}/{kind}", decision.id));
-        found.push(
-            envelope(id, kind, decision.occurred, data)
-                .to_string()
-                .into(),
-        );
+        found.push(envelope(id, kind, decision.occurred, data).to_string().into());
     }
     found
 }
@@ -173,16 +165,9 @@ fn data(event: &v1::MessageEvent) -> Value {
 /// The event for a change to the suppression list, unless its address has been erased.
 pub(crate) fn suppression(change: &StreamedSuppression) -> Option<Bytes> {
     let entry = change.entry.as_ref()?;
-    let (kind, occurred) = if change.removed {
-        (REMOVED, change.at)
-    } else {
-        (ADDED, entry.at)
-    };
-    let reason = entry
-        .reason()
-        .as_str_name()
-        .trim_start_matches("SUPPRESSION_REASON_")
-        .to_lowercase();
+    let (kind, occurred) = if change.removed { (REMOVED, change.at) } else { (ADDED, entry.at) };
+    let reason =
+        entry.reason().as_str_name().trim_start_matches("SUPPRESSION_REASON_").to_lowercase();
     let json = json!({
         "id": id_of(&format!("{}/{}/{kind}/{}/{reason}/{}", change.workspace, change.at, entry.address, entry.topic)),
         "type": kind,

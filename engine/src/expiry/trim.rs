@@ -40,9 +40,7 @@ impl Trim {
         if index >= self.before {
             return Ok(Some(record));
         }
-        Ok(self
-            .remainder(record.bytes)?
-            .map(|bytes| Record { index, sub, bytes }))
+        Ok(self.remainder(record.bytes)?.map(|bytes| Record { index, sub, bytes }))
     }
 
     /// What remains of an encoded decision that is older than [`Trim::before`].
@@ -72,9 +70,7 @@ impl Trim {
             && let Some(Step::Adopt(adopt)) = &mut link.step
         {
             let mut merged = packed_from(&adopt.packed)?;
-            merged
-                .executions
-                .retain(|e| self.kept.contains(&e.id(&decision.workspace)));
+            merged.executions.retain(|e| self.kept.contains(&e.id(&decision.workspace)));
             adopt.packed = packed_to(merged.customer, merged.executions, merged.last_at);
         }
         Ok(Some(rest.encode_to_vec().into()))

@@ -42,13 +42,7 @@ struct Live {
 
 impl Live {
     fn new(execution: Execution) -> Live {
-        Live {
-            execution,
-            adopted_from: None,
-            exported: None,
-            current: None,
-            handover: None,
-        }
+        Live { execution, adopted_from: None, exported: None, current: None, handover: None }
     }
 }
 

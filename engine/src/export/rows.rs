@@ -121,11 +121,8 @@ pub fn columns(table: ExportTable, level: u32) -> Vec<v1::ExportColumn> {
         ExportTable::Messages => MESSAGES.to_vec(),
     };
     let all = own.into_iter().chain([("exported_at", Type::Time)]);
-    all.map(|(name, kind)| v1::ExportColumn {
-        name: name.to_owned(),
-        r#type: kind.into(),
-    })
-    .collect()
+    all.map(|(name, kind)| v1::ExportColumn { name: name.to_owned(), r#type: kind.into() })
+        .collect()
 }
 
 const NULL: Kind = Kind::Null(0);
@@ -157,9 +154,7 @@ fn object(json: &[u8]) -> Kind {
 
 fn row(cells: impl IntoIterator<Item = Kind>) -> ExportRow {
     let values = cells.into_iter().map(|kind| v1::Value { kind: Some(kind) });
-    ExportRow {
-        values: values.collect(),
-    }
+    ExportRow { values: values.collect() }
 }
 
 fn is_in_period(selection: &ExportSelection, time: Time) -> bool {
@@ -264,11 +259,7 @@ pub(super) fn message(
         return None;
     }
     let number = |value: u64| {
-        if value == 0 {
-            NULL
-        } else {
-            Kind::Int64(value.cast_signed())
-        }
+        if value == 0 { NULL } else { Kind::Int64(value.cast_signed()) }
     };
     Some(row([
         Kind::String(messages::event_id(decision, event)),
@@ -377,9 +368,8 @@ pub(super) fn execution(
     // so that its own group wins in the map.
     let groups = e.experiments.iter().rev();
     let groups = groups.map(|a| (a.split.clone(), Value::String(a.group.clone())));
-    let timing = Feature::GoalTiming
-        .is_available_at(level)
-        .then(|| e.goal_in_time.map_or(NULL, Kind::Bool));
+    let timing =
+        Feature::GoalTiming.is_available_at(level).then(|| e.goal_in_time.map_or(NULL, Kind::Bool));
     let cells = execution_key(workspace, e).into_iter().chain([
         Kind::Int64(e.public_run().into()),
         text(e.status.word()),

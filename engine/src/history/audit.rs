@@ -65,9 +65,8 @@ impl Store {
     pub(super) fn write_queued_audit(&self) {
         let _writing = self.audit_queue.writing.lock();
         let queued = std::mem::take(&mut *self.audit_queue.rows.lock());
-        let written = queued
-            .iter()
-            .try_for_each(|(shard, records)| self.put_audit(*shard, records));
+        let written =
+            queued.iter().try_for_each(|(shard, records)| self.put_audit(*shard, records));
         if let Err(error) = written {
             tracing::error!(%error, "audit rows could not be stored");
         }
@@ -121,9 +120,7 @@ impl Store {
         }
         self.write_queued_audit();
         let range = (Bound::Excluded(after), Bound::Excluded(before));
-        let mut rows = self
-            .faults
-            .reading(READING, || Ok(self.audit.range(range)))?;
+        let mut rows = self.faults.reading(READING, || Ok(self.audit.range(range)))?;
         loop {
             let next = self.faults.reading(READING, || match oldest_first {
                 true => rows.next().transpose(),
@@ -171,9 +168,7 @@ impl Store {
 
     /// Reads the next chunk of audit rows for a transfer. Returns an empty list at the end.
     pub(super) fn next_audit(&self, rows: &mut Rows) -> Result<Vec<AuditRecord>, Damaged> {
-        let values: Vec<_> = self
-            .faults
-            .reading(READING, || rows.take(PIECE_ROWS).collect())?;
+        let values: Vec<_> = self.faults.reading(READING, || rows.take(PIECE_ROWS).collect())?;
         let each = values.iter().map(|(_, value)| self.decode(value, 0));
         each.collect()
     }
@@ -185,11 +180,7 @@ impl Store {
     pub fn give_catalog_audit(self: &Arc<Self>, up_to: u64) -> Result<CatalogAudit, Damaged> {
         self.write_queued_audit();
         let rows = || Ok(self.audit.prefix(prefix(None)));
-        Ok(CatalogAudit {
-            rows: self.faults.reading(READING, rows)?,
-            store: self.clone(),
-            up_to,
-        })
+        Ok(CatalogAudit { rows: self.faults.reading(READING, rows)?, store: self.clone(), up_to })
     }
 
     /// Stores a piece from [`CatalogAudit`], without syncing it.

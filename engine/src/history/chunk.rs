@@ -70,14 +70,7 @@ pub(super) struct Packing {
 impl Packing {
     /// Starts the pieces for the log indexes after `after`, up to and including `up_to`.
     pub(super) fn new(shard: u16, after: u64, up_to: u64) -> Packing {
-        Packing {
-            shard,
-            after,
-            up_to,
-            number: 0,
-            items: VecDeque::new(),
-            bytes: 0,
-        }
+        Packing { shard, after, up_to, number: 0, items: VecDeque::new(), bytes: 0 }
     }
 
     pub(super) fn push(&mut self, item: stored::history_item::Item) {
@@ -139,12 +132,7 @@ pub(super) struct Unpacking {
 impl Unpacking {
     /// Takes the transfer's range from its first piece.
     pub(super) fn new(first: &stored::HistoryPiece) -> Unpacking {
-        Unpacking {
-            after: first.after,
-            up_to: first.up_to,
-            next: 0,
-            open: None,
-        }
+        Unpacking { after: first.after, up_to: first.up_to, next: 0, open: None }
     }
 
     /// Whether an item continues in the next piece.
@@ -178,9 +166,7 @@ impl Unpacking {
         if let Some(mut begun) = self.open.take() {
             begun.extend_from_slice(&items.pop_front().ok_or_else(empty)?);
             if begun.len() > ITEM_MAX {
-                return Err(format!(
-                    "a history item exceeds the limit of {ITEM_MAX} bytes"
-                ));
+                return Err(format!("a history item exceeds the limit of {ITEM_MAX} bytes"));
             }
             if piece.open && items.is_empty() {
                 self.open = Some(begun);
@@ -196,8 +182,7 @@ impl Unpacking {
         let decoded = whole.into_iter().map(|item| {
             let item = stored::HistoryItem::decode(item)
                 .map_err(|e| format!("an item of history cannot be decoded: {e}"))?;
-            item.item
-                .ok_or_else(|| "a history item is of an unknown kind".to_owned())
+            item.item.ok_or_else(|| "a history item is of an unknown kind".to_owned())
         });
         decoded.collect()
     }
@@ -300,22 +285,14 @@ mod tests {
 
         let piece = decode(&whole).expect("a piece");
         let mut unpacking = Unpacking::new(&piece);
-        let late = stored::HistoryPiece {
-            number: 1,
-            ..piece.clone()
-        };
+        let late = stored::HistoryPiece { number: 1, ..piece.clone() };
         let why = unpacking.take(late).expect_err("the first is missing");
         assert!(why.contains("expected piece 0"), "{why}");
-        let other = stored::HistoryPiece {
-            up_to: 401,
-            ..piece.clone()
-        };
+        let other = stored::HistoryPiece { up_to: 401, ..piece.clone() };
         let why = unpacking.take(other).expect_err("it is of another giving");
         assert!(why.contains("200 to 401"), "{why}");
-        let strange = stored::HistoryPiece {
-            items: vec![Bytes::from_static(b"\x2a\x00")],
-            ..piece
-        };
+        let strange =
+            stored::HistoryPiece { items: vec![Bytes::from_static(b"\x2a\x00")], ..piece };
         let why = unpacking.take(strange).expect_err("item 5 is not known");
         assert!(why.contains("unknown kind"), "{why}");
     }

@@ -256,9 +256,7 @@ fn rotate_overdue(db: &Database) -> Result<()> {
         return Ok(());
     }
     let spaces = db.supervisor.keyspaces.read();
-    let spaces = spaces
-        .map(|all| Vec::from_iter(all.values().cloned()))
-        .unwrap_or_default();
+    let spaces = spaces.map(|all| Vec::from_iter(all.values().cloned())).unwrap_or_default();
     for space in spaces {
         if space.tree.active_memtable().size() > MEMTABLE_BYTES {
             space.rotate_memtable()?;

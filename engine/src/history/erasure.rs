@@ -92,10 +92,7 @@ impl Store {
     ) -> Result<(), Damaged> {
         // Keep the records of any other customer with the same hash.
         self.rewrite_before(batch, shard, id.hash, index, |record| {
-            Ok(record
-                .owner()
-                .is_some_and(|(_, of)| of != id)
-                .then_some(record))
+            Ok(record.owner().is_some_and(|(_, of)| of != id).then_some(record))
         })?;
         let (first, last) = ((id.hash, 0, 0), (id.hash, u64::MAX, u32::MAX));
         for (run, ended) in self.ended(shard, first, last, usize::MAX, index)? {
@@ -162,10 +159,7 @@ impl Store {
         };
         let is_theirs = |bytes: bytes::Bytes| {
             stored::UnmatchedSignal::decode(bytes).is_ok_and(|signal| {
-                erased.contains(&RecordId::of_stored(
-                    &signal.workspace,
-                    signal.customer.as_ref(),
-                ))
+                erased.contains(&RecordId::of_stored(&signal.workspace, signal.customer.as_ref()))
             })
         };
         let in_unmatched = |value: &[u8]| {
@@ -195,9 +189,8 @@ impl Store {
         loop {
             let writing = writer.lock();
             let range = (from.clone(), to.clone());
-            let mut rows = self
-                .faults
-                .reading(DOING, || Ok(self.records.range::<Vec<u8>, _>(range)))?;
+            let mut rows =
+                self.faults.reading(DOING, || Ok(self.records.range::<Vec<u8>, _>(range)))?;
             for _ in 0..REDACTED_ROWS {
                 let Some((key, value)) = self.faults.reading(DOING, || rows.next().transpose())?
                 else {

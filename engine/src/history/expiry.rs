@@ -49,11 +49,7 @@ impl Store {
         records: &[Record],
     ) {
         if let Some(first) = records.first() {
-            batch.insert(
-                &self.records,
-                record_key(shard, customer, first.index),
-                pack(records),
-            );
+            batch.insert(&self.records, record_key(shard, customer, first.index), pack(records));
         }
         self.index_streamed(batch, shard, customer, records);
         let (mut expiries, mut erasures) = (BTreeMap::new(), BTreeMap::new());
@@ -97,8 +93,7 @@ impl Store {
                     self.delete_ended(&mut batch, shard, customer, index)?;
                 }
                 batch.remove(&self.marks, note);
-                self.faults
-                    .writing("deleting expired history", || batch.commit())
+                self.faults.writing("deleting expired history", || batch.commit())
             },
         )
     }
@@ -113,10 +108,7 @@ impl Store {
         index: u64,
     ) -> Result<(), Damaged> {
         let records = self.records_beside(shard, customer, index)?;
-        let Some(expiry) = records
-            .iter()
-            .rfind(|r| r.index == index && r.expires_by_age())
-        else {
+        let Some(expiry) = records.iter().rfind(|r| r.index == index && r.expires_by_age()) else {
             return Ok(());
         };
         let trim = Trim::of(expiry).map_err(|e| self.damaged(e.to_string()))?;
@@ -153,9 +145,7 @@ impl Store {
                         Some(record)
                     });
                 }
-                let kept = records
-                    .first()
-                    .map(|r| record_key(shard, customer, r.index));
+                let kept = records.first().map(|r| record_key(shard, customer, r.index));
                 if kept.is_none_or(|kept| kept != key) {
                     batch.remove(&self.records, key);
                 }

@@ -134,10 +134,7 @@ impl Faults {
         match catch_unwind(AssertUnwindSafe(call)) {
             Ok(Ok(value)) => Ok(value),
             Ok(Err(error)) => {
-                let damaged = Damaged {
-                    kind: kind(&error),
-                    ..self.damaged(doing, text(&error))
-                };
+                let damaged = Damaged { kind: kind(&error), ..self.damaged(doing, text(&error)) };
                 if is_table_damage(&error) {
                     self.found_damage(damaged.what());
                 }
@@ -201,10 +198,8 @@ fn text(error: &fjall::Error) -> String {
 /// Whether an error from reading a file means that its contents are lost.
 pub(super) fn is_damage(error: &std::io::Error) -> bool {
     use std::io::ErrorKind as E;
-    matches!(
-        error.kind(),
-        E::InvalidData | E::UnexpectedEof | E::NotFound
-    ) || rustix::io::Errno::from_io_error(error) == Some(rustix::io::Errno::IO)
+    matches!(error.kind(), E::InvalidData | E::UnexpectedEof | E::NotFound)
+        || rustix::io::Errno::from_io_error(error) == Some(rustix::io::Errno::IO)
 }
 
 fn is_table_damage(error: &fjall::Error) -> bool {
@@ -321,10 +316,8 @@ pub(super) fn opening<T>(
 fn precheck(dir: &Path) -> Result<(), Damaged> {
     let faults = Faults::new(Some(dir));
     let doing = "inspecting its files";
-    let refused = |e: std::io::Error| Damaged {
-        kind: Kind::Refused,
-        ..faults.damaged(doing, e.to_string())
-    };
+    let refused =
+        |e: std::io::Error| Damaged { kind: Kind::Refused, ..faults.damaged(doing, e.to_string()) };
     if !dir.exists() {
         return Ok(());
     }

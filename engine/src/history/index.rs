@@ -83,13 +83,10 @@ impl Store {
     ) -> Result<Vec<(RunKey, stored::EndedExecution)>, Damaged> {
         let mut all = Vec::new();
         let range = ended_key(shard, from)..=ended_key(shard, to);
-        let mut values = self
-            .faults
-            .reading("reading executions", || Ok(self.ended.range(range)))?;
+        let mut values =
+            self.faults.reading("reading executions", || Ok(self.ended.range(range)))?;
         while all.len() < at_most {
-            let next = self
-                .faults
-                .reading("reading executions", || values.next().transpose())?;
+            let next = self.faults.reading("reading executions", || values.next().transpose())?;
             let Some((key, value)) = next else { break };
             let ended: stored::EndedExecution = self.decode(&value, 0)?;
             let run = self.run_of(&key)?;
@@ -102,9 +99,9 @@ impl Store {
 
     /// The packed customers of a hash, as of their eviction.
     pub fn evicted(&self, shard: u16, customer: u64) -> Result<Option<Bytes>, Damaged> {
-        let found = self.faults.reading("reading customers", || {
-            self.evicted.get(evicted_key(shard, customer))
-        })?;
+        let found = self
+            .faults
+            .reading("reading customers", || self.evicted.get(evicted_key(shard, customer)))?;
         Ok(found.map(|value| Bytes::copy_from_slice(&value)))
     }
 
@@ -116,9 +113,9 @@ impl Store {
         at_most: usize,
     ) -> Result<Vec<(u64, Bytes)>, Damaged> {
         let range = evicted_key(shard, from)..=evicted_key(shard, u64::MAX);
-        let rows: Vec<_> = self.faults.reading("reading customers", || {
-            self.evicted.range(range).take(at_most).collect()
-        })?;
+        let rows: Vec<_> = self
+            .faults
+            .reading("reading customers", || self.evicted.range(range).take(at_most).collect())?;
         rows.iter()
             .map(|(key, packed)| Ok((self.customer_of(key)?, Bytes::copy_from_slice(packed))))
             .collect()
@@ -133,13 +130,11 @@ impl Store {
     ) -> Result<(), Damaged> {
         let low = unmatched_key(shard, (0, 0));
         let high = unmatched_key(shard, before);
-        let mut values = self.faults.reading("reading unmatched signals", || {
-            Ok(self.unmatched.range(low..=high).rev())
-        })?;
-        let mut next = || {
-            self.faults
-                .reading("reading unmatched signals", || values.next().transpose())
-        };
+        let mut values = self
+            .faults
+            .reading("reading unmatched signals", || Ok(self.unmatched.range(low..=high).rev()))?;
+        let mut next =
+            || self.faults.reading("reading unmatched signals", || values.next().transpose());
         while let Some((_, value)) = next()? {
             let all: stored::UnmatchedSignals = self.decode(&value, size_of::<i64>())?;
             for signal in all.signals.into_iter().rev() {
@@ -160,9 +155,8 @@ impl Store {
             Ok(self.unmatched.prefix(shard.to_be_bytes()))
         })?;
         while expired.len() < EXPIRE {
-            let next = self
-                .faults
-                .reading("reading unmatched signals", || values.next().transpose())?;
+            let next =
+                self.faults.reading("reading unmatched signals", || values.next().transpose())?;
             let Some((key, value)) = next else { break };
             let at = value.get(1..9).map_or(0, |at| be64(at) as i64);
             if at >= oldest {
@@ -177,8 +171,7 @@ impl Store {
         for key in expired {
             batch.remove(&self.unmatched, key);
         }
-        self.faults
-            .writing("dropping unmatched signals", || batch.commit())
+        self.faults.writing("dropping unmatched signals", || batch.commit())
     }
 
     /// Reads every index in full, to detect damage.
@@ -195,10 +188,7 @@ impl Store {
         self.each_value(|| self.evicted.iter(), |_, _| Ok(()))?;
         self.each_value(
             || self.unmatched.iter(),
-            |_, value| {
-                self.decode::<stored::UnmatchedSignals>(value, size_of::<i64>())
-                    .map(|_| ())
-            },
+            |_, value| self.decode::<stored::UnmatchedSignals>(value, size_of::<i64>()).map(|_| ()),
         )
     }
 

@@ -38,10 +38,7 @@ impl Bloom {
     /// Creates a filter with room for twice `receipts`, to allow for growth.
     fn new(receipts: usize) -> Bloom {
         let words = (2 * receipts.max(BUSY_LOOKUPS)).div_ceil(PER_WORD);
-        Bloom {
-            words: (0..words).map(|_| AtomicU64::new(0)).collect(),
-            added: AtomicUsize::new(0),
-        }
+        Bloom { words: (0..words).map(|_| AtomicU64::new(0)).collect(), added: AtomicUsize::new(0) }
     }
 
     fn capacity(&self) -> usize {
@@ -85,10 +82,7 @@ struct Filter {
 
 impl Filter {
     fn new(receipts: usize) -> Filter {
-        Filter {
-            bloom: Arc::new(Bloom::new(receipts)),
-            unscanned: Some((0, 0)),
-        }
+        Filter { bloom: Arc::new(Bloom::new(receipts)), unscanned: Some((0, 0)) }
     }
 }
 

@@ -51,9 +51,8 @@ impl Store {
         }
 
         let name = day_name(day);
-        let keyspace = self.faults.writing("starting a day of receipts", || {
-            self.db.space(&name, options)
-        })?;
+        let keyspace =
+            self.faults.writing("starting a day of receipts", || self.db.space(&name, options))?;
         names.insert(name);
         self.faults.list(&names)?;
 
@@ -134,8 +133,7 @@ impl Store {
         self.faults.list(&names)?;
 
         for (_, old) in dropped {
-            self.faults
-                .writing("dropping a day of receipts", || self.db.drop_space(old))?;
+            self.faults.writing("dropping a day of receipts", || self.db.drop_space(old))?;
         }
         Ok(())
     }
@@ -160,9 +158,9 @@ impl Store {
         hash: u128,
     ) -> Result<Option<RecordPosition>, Damaged> {
         for keyspace in days {
-            let found = self.faults.reading("reading receipts", || {
-                keyspace.get(receipt_key(shard, hash))
-            })?;
+            let found = self
+                .faults
+                .reading("reading receipts", || keyspace.get(receipt_key(shard, hash)))?;
             if let Some(value) = found
                 && let Ok(bytes) = <[u8; 12]>::try_from(value.as_ref())
             {

@@ -90,10 +90,7 @@ impl Store {
             return Ok(());
         }
         let (ahead, forgotten) = self.faults.reading("reading marks", || {
-            Ok((
-                self.marks.get(marker(shard, AHEAD))?,
-                self.marks.get(marker(shard, FORGOTTEN))?,
-            ))
+            Ok((self.marks.get(marker(shard, AHEAD))?, self.marks.get(marker(shard, FORGOTTEN))?))
         })?;
         if forgotten.is_some() {
             self.forget_rest(shard)?;
@@ -165,10 +162,7 @@ impl Store {
                     piece.after
                 ));
             }
-            IncomingHistory {
-                pieces: Unpacking::new(&piece),
-                mark: None,
-            }
+            IncomingHistory { pieces: Unpacking::new(&piece), mark: None }
         } else {
             writer.taking.take().ok_or_else(|| {
                 format!(
@@ -299,11 +293,7 @@ impl Store {
             .records
             .iter()
             .filter(|r| r.index > has)
-            .map(|r| Record {
-                index: r.index,
-                sub: r.sub,
-                bytes: r.decision.clone(),
-            })
+            .map(|r| Record { index: r.index, sub: r.sub, bytes: r.decision.clone() })
             .collect();
         self.put_records(batch, shard, customer.hash, &records);
         for ended in &customer.ended {
@@ -370,9 +360,7 @@ impl Store {
         };
         let given = taking.pieces.up_to;
         let Some(mark) = taking.mark.filter(|_| !taking.pieces.is_open()) else {
-            return Err(format!(
-                "history of shard {shard} is not complete: its mark is missing"
-            ));
+            return Err(format!("history of shard {shard} is not complete: its mark is missing"));
         };
         if given < up_to {
             return Err(format!(

@@ -33,12 +33,7 @@ pub struct Scanned<'a> {
 impl Store {
     /// Starts a scan. Customers can be requested in any order, but ascending hashes are fastest.
     pub fn scan(&self, shard: u16) -> Scan<'_> {
-        Scan {
-            store: self,
-            shard,
-            rows: None,
-            ahead: None,
-        }
+        Scan { store: self, shard, rows: None, ahead: None }
     }
 }
 
@@ -87,10 +82,7 @@ impl Scan<'_> {
 
     fn advance(&mut self) -> Result<(), Damaged> {
         if let Some((rows, _)) = &mut self.rows {
-            self.ahead = self
-                .store
-                .faults
-                .reading(DOING, || rows.next().transpose())?;
+            self.ahead = self.store.faults.reading(DOING, || rows.next().transpose())?;
         }
         Ok(())
     }

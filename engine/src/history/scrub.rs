@@ -97,11 +97,8 @@ impl Store {
         scrub.patience = LONG_PATIENCE;
         for name in CUSTOMER_SPACES {
             let space = scrub.space(name).ok_or(UNOPENED)?;
-            let mut ranges = ranges::Ranges {
-                scrub: &scrub,
-                space: &space,
-                prefixes: customers.clone(),
-            };
+            let mut ranges =
+                ranges::Ranges { scrub: &scrub, space: &space, prefixes: customers.clone() };
             for (_, matches) in matchers.iter().filter(|(of, _)| *of == name) {
                 ranges.add_where(*matches)?;
             }
@@ -128,13 +125,7 @@ impl<'a> Scrub<'a> {
         let Space::Fjall(marks) = store.marks.clone() else {
             return Err(UNOPENED.to_owned());
         };
-        Ok(Scrub {
-            store,
-            db,
-            marks,
-            patience: PATIENCE,
-            started: db.seqno(),
-        })
+        Ok(Scrub { store, db, marks, patience: PATIENCE, started: db.seqno() })
     }
 
     fn dir(&self) -> &Path {
@@ -265,13 +256,7 @@ impl<'a> Scrub<'a> {
         // Each flush can start a compaction, so keyspaces without new rows are flushed only if that turns out to be necessary.
         let mut is_repeat = false;
         self.until("the history's old journal was not released", || {
-            for space in self
-                .store
-                .db
-                .names()
-                .iter()
-                .filter_map(|name| self.space(name))
-            {
+            for space in self.store.db.names().iter().filter_map(|name| self.space(name)) {
                 if is_repeat || !space.tree.active_memtable().is_empty() {
                     self.flush(&space)?;
                 }

@@ -75,10 +75,8 @@ impl Store {
         let writer = self.writer(shard);
         let mut writer = writer.lock();
         self.ready(shard, &mut writer).map_err(text)?;
-        let snapshot = self
-            .faults
-            .reading("inspecting it", || Ok(self.db.snapshot()))
-            .map_err(text)?;
+        let snapshot =
+            self.faults.reading("inspecting it", || Ok(self.db.snapshot())).map_err(text)?;
         let mark = self.raw_mark(shard).map_err(text)?;
         let Some(mark) = mark else {
             return Err(format!("there is no history of shard {shard}"));
@@ -99,9 +97,7 @@ impl Store {
         }
         let records = self
             .faults
-            .reading("reading records", || {
-                snapshot.prefix(&self.records, shard.to_be_bytes())
-            })
+            .reading("reading records", || snapshot.prefix(&self.records, shard.to_be_bytes()))
             .map_err(text)?;
         Ok(OutgoingHistory {
             store: self.clone(),
@@ -126,11 +122,9 @@ impl OutgoingHistory {
     /// The hashes of the last decision before the transferred range and of the last one overall, valid after the final
     /// piece. Decision IDs are unique, so these distinguish histories with different entries at the same positions.
     pub fn newest(&self) -> [u64; 2] {
-        self.newest.each_ref().map(|record| {
-            record
-                .as_ref()
-                .map_or(0, |r| xxhash_rust::xxh3::xxh3_64(&r.bytes))
-        })
+        self.newest
+            .each_ref()
+            .map(|record| record.as_ref().map_or(0, |r| xxhash_rust::xxh3::xxh3_64(&r.bytes)))
     }
 
     fn is_given(&self, index: u64) -> bool {
@@ -139,15 +133,11 @@ impl OutgoingHistory {
 
     /// The next key and value.
     fn read(&self, from: &mut Rows) -> Result<Option<KvPair>, Damaged> {
-        self.store
-            .faults
-            .reading("reading history to send", || from.next().transpose())
+        self.store.faults.reading("reading history to send", || from.next().transpose())
     }
 
     fn range(&self, of: &Space, low: &[u8], high: &[u8]) -> Result<Rows, Damaged> {
-        self.store.faults.reading("reading history to send", || {
-            self.snapshot.range(of, low..=high)
-        })
+        self.store.faults.reading("reading history to send", || self.snapshot.range(of, low..=high))
     }
 
     /// Reads the next rows of the current phase.
@@ -191,15 +181,10 @@ impl OutgoingHistory {
                     if let Some(last) = last {
                         self.packing.push(Item::Unmatched(last));
                     }
-                    let audit = || {
-                        self.snapshot
-                            .prefix(&self.store.audit, self.shard.to_be_bytes())
-                    };
-                    self.next = Next::Audit(
-                        self.store
-                            .faults
-                            .reading("reading history to send", audit)?,
-                    );
+                    let audit =
+                        || self.snapshot.prefix(&self.store.audit, self.shard.to_be_bytes());
+                    self.next =
+                        Next::Audit(self.store.faults.reading("reading history to send", audit)?);
                     return Ok(());
                 };
                 let last = self.give_unmatched(last, &value)?;
@@ -213,8 +198,7 @@ impl OutgoingHistory {
                 };
                 records.retain(|record| self.is_given(record.index));
                 if !records.is_empty() {
-                    self.packing
-                        .push(Item::Audit(stored::AuditRecords { records }));
+                    self.packing.push(Item::Audit(stored::AuditRecords { records }));
                 }
             }
             Next::Mark => self.packing.push(Item::Mark(self.mark.clone())),
@@ -232,9 +216,7 @@ impl OutgoingHistory {
         for record in records {
             for (newest, limit) in self.newest.iter_mut().zip([self.after, self.up_to]) {
                 if record.index <= limit
-                    && newest
-                        .as_ref()
-                        .is_none_or(|n| (n.index, n.sub) < (record.index, record.sub))
+                    && newest.as_ref().is_none_or(|n| (n.index, n.sub) < (record.index, record.sub))
                 {
                     *newest = Some(record.clone());
                 }
@@ -295,8 +277,7 @@ impl OutgoingHistory {
             }
         }
         let evicted = self.store.faults.reading("reading customers", || {
-            self.snapshot
-                .get(&self.store.evicted, evicted_key(self.shard, hash))
+            self.snapshot.get(&self.store.evicted, evicted_key(self.shard, hash))
         })?;
         let evicted = evicted.map_or_else(Bytes::new, |packed| Bytes::copy_from_slice(&packed));
         self.push_ended(hash, ended, Some(evicted));

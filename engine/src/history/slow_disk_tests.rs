@@ -21,18 +21,11 @@ const PATIENCE: Duration = Duration::from_secs(60);
 
 /// Writes a checkpoint with one receipt, whose hash and log index are both the day's number.
 fn checkpoint(store: &Store, day: u32) -> Result<(), Damaged> {
-    let record = Record {
-        index: day.into(),
-        sub: 0,
-        bytes: "a decision".into(),
-    };
+    let record = Record { index: day.into(), sub: 0, bytes: "a decision".into() };
     let mut waiting = Waiting::default();
     waiting.push(1, record, Some(day.into()));
 
-    let mark = HistoryMark {
-        up_to: day.into(),
-        ..HistoryMark::default()
-    };
+    let mark = HistoryMark { up_to: day.into(), ..HistoryMark::default() };
     store.write(SHARD, day, &waiting.take(), &mark)
 }
 
@@ -52,10 +45,7 @@ fn database(store: &Store) -> &Database {
 }
 
 fn audit_record() -> AuditRecord {
-    let row = AuditRow {
-        at: 1,
-        ..AuditRow::default()
-    };
+    let row = AuditRow { at: 1, ..AuditRow::default() };
     link(&mut Default::default(), Some(SHARD), 1, row)
 }
 
@@ -104,9 +94,7 @@ fn other_tasks_run_during<Guard>(
     stall: Guard,
     call: impl FnOnce() -> Result<(), Damaged> + Send + 'static,
 ) -> TestResult {
-    let runtime = tokio::runtime::Builder::new_multi_thread()
-        .worker_threads(1)
-        .build()?;
+    let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(1).build()?;
     let (sender, receiver) = mpsc::channel();
     let calling = runtime.spawn(async move {
         tokio::spawn(async move { sender.send(()) });
@@ -130,9 +118,7 @@ fn a_read_that_waits_for_a_flush_does_not_occupy_its_worker() -> TestResult {
     let reads: [(Space, Read); 3] = [
         (store.day(TODAY)?, |store| store.receipt(SHARD, 1).map(drop)),
         (store.marks.clone(), |store| store.mark(SHARD).map(drop)),
-        (store.records.clone(), |store| {
-            store.records(SHARD, 1, 0).map(drop)
-        }),
+        (store.records.clone(), |store| store.records(SHARD, 1, 0).map(drop)),
     ];
     for (space, read) in reads {
         let Space::Fjall(keyspace) = space else {

@@ -138,9 +138,7 @@ impl Store {
         } else {
             vec![self.marks.clone()]
         };
-        self.faults.writing("flushing it", || {
-            spaces.iter().try_for_each(Space::start_flush)
-        })
+        self.faults.writing("flushing it", || spaces.iter().try_for_each(Space::start_flush))
     }
 
     /// Opens or creates the history on a simulated disk.
@@ -285,9 +283,7 @@ impl Store {
             if from == 0 {
                 return Ok(None);
             }
-            let mut values = self
-                .records
-                .range(first..=record_key(shard, customer, from));
+            let mut values = self.records.range(first..=record_key(shard, customer, from));
             values.next_back().transpose()
         })?;
         if let Some((_, value)) = &before {
@@ -302,9 +298,7 @@ impl Store {
             None => Bound::Included(first.to_vec()),
         };
         let bounds = (low, Bound::Included(high.to_vec()));
-        let mut values = self
-            .faults
-            .reading(DOING, || Ok(self.records.range(bounds)))?;
+        let mut values = self.faults.reading(DOING, || Ok(self.records.range(bounds)))?;
         let mut next = || self.faults.reading(DOING, || values.next().transpose());
         while let Some((_, value)) = next()? {
             for record in self.unpack(&value)? {
@@ -396,9 +390,7 @@ impl Store {
 
     /// [`Self::mark`], without decoding it.
     pub(super) fn raw_mark(&self, shard: u16) -> Result<Option<bytes::Bytes>, Damaged> {
-        let found = self
-            .faults
-            .reading("reading marks", || self.marks.get(shard.to_be_bytes()))?;
+        let found = self.faults.reading("reading marks", || self.marks.get(shard.to_be_bytes()))?;
         Ok(found.map(|value| bytes::Bytes::copy_from_slice(&value)))
     }
 
@@ -431,17 +423,13 @@ impl Store {
             &self.unmatched,
             &self.audit,
         ];
-        all.into_iter()
-            .chain(days.values())
-            .try_for_each(Space::to_tables)
+        all.into_iter().chain(days.values()).try_for_each(Space::to_tables)
     }
 
     /// Measures the whole history, and brings [`Self::receipt_bytes`] up to date.
     pub fn disk_bytes(&self) -> u64 {
         self.measure_receipts();
-        self.faults
-            .reading("measuring it", || self.db.disk_bytes())
-            .unwrap_or(0)
+        self.faults.reading("measuring it", || self.db.disk_bytes()).unwrap_or(0)
     }
 
     pub(super) fn damaged(&self, why: String) -> Damaged {
@@ -476,11 +464,7 @@ pub(super) fn pack(records: &[Record]) -> Vec<u8> {
     let message = stored::PackedRecords {
         records: records
             .iter()
-            .map(|r| stored::PackedRecord {
-                index: r.index,
-                sub: r.sub,
-                decision: r.bytes.clone(),
-            })
+            .map(|r| stored::PackedRecord { index: r.index, sub: r.sub, decision: r.bytes.clone() })
             .collect(),
     };
     let mut out = Vec::with_capacity(1 + message.encoded_len());
@@ -498,16 +482,10 @@ pub(super) fn unpack(bytes: &[u8]) -> Result<Vec<Record>, String> {
             Ok(message
                 .records
                 .into_iter()
-                .map(|r| Record {
-                    index: r.index,
-                    sub: r.sub,
-                    bytes: r.decision,
-                })
+                .map(|r| Record { index: r.index, sub: r.sub, bytes: r.decision })
                 .collect())
         }
-        Some((format, _)) => Err(format!(
-            "found format {format}, this version reads {FORMAT}"
-        )),
+        Some((format, _)) => Err(format!("found format {format}, this version reads {FORMAT}")),
         None => Err("found an empty value".into()),
     }
 }

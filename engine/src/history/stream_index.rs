@@ -77,9 +77,8 @@ impl Store {
         limit: usize,
     ) -> Result<Vec<(StreamPosition, Time)>, Damaged> {
         let range = key(shard, workspace, from)..=key(shard, workspace, (u64::MAX, u64::MAX));
-        let rows: Vec<_> = self
-            .faults
-            .reading(READING, || self.streamed.range(range).take(limit).collect())?;
+        let rows: Vec<_> =
+            self.faults.reading(READING, || self.streamed.range(range).take(limit).collect())?;
         let entries = rows.iter().map(|(key, at)| {
             let position = (number_at(key, 10), number_at(key, 18));
             (position, Time(be64(at) as i64))
@@ -137,10 +136,7 @@ mod tests {
             let decision = stored::Decision {
                 workspace: workspace.to_owned(),
                 at: index as i64,
-                counted: Some(stored::Counted {
-                    streamed,
-                    ..Default::default()
-                }),
+                counted: Some(stored::Counted { streamed, ..Default::default() }),
                 ..Default::default()
             };
             let (sub, bytes) = (0, decision.encode_to_vec().into());

@@ -30,17 +30,10 @@ fn write(store: &Store, from: u64) {
             };
             waiting.push(customer, record, Some(u128::from(index)));
         }
-        let mark = stored::HistoryMark {
-            up_to: from + CUSTOMERS,
-            ..Default::default()
-        };
-        store
-            .write(shard, DAY, &waiting.take(), &mark)
-            .expect("writes");
+        let mark = stored::HistoryMark { up_to: from + CUSTOMERS, ..Default::default() };
+        store.write(shard, DAY, &waiting.take(), &mark).expect("writes");
     }
-    store
-        .write_catalog(b"a manifest", b"a catalog")
-        .expect("writes");
+    store.write_catalog(b"a manifest", b"a catalog").expect("writes");
 }
 
 fn read(dir: &Path) -> Result<Everything, super::Damaged> {
@@ -60,8 +53,7 @@ fn read(dir: &Path) -> Result<Everything, super::Damaged> {
     for shard in 0..SHARDS {
         all.marks.push(store.mark(shard)?.map(|m| m.up_to));
         store.each_record(shard, |customer, record| {
-            all.records
-                .push((shard, customer, record.index, record.bytes.to_vec()));
+            all.records.push((shard, customer, record.index, record.bytes.to_vec()));
             Ok(())
         })?;
         for index in 0..1_000 + CUSTOMERS {
@@ -131,29 +123,21 @@ fn damage_to_any_file_is_reported_or_harmless() {
     write(&store, 1_000);
     drop(store);
     let before = read(&whole).expect("reads");
-    assert_eq!(
-        before.records.len() as u64,
-        u64::from(SHARDS) * CUSTOMERS * 2
-    );
+    assert_eq!(before.records.len() as u64, u64::from(SHARDS) * CUSTOMERS * 2);
     let mut named = 0;
     for file in files(&whole) {
         let name = file.strip_prefix(&whole).expect("is below");
         if std::fs::metadata(&file).expect("is there").len() == 0 {
             continue;
         }
-        for how in [
-            "gone", "half", "empty", "often", "first", "third", "middle", "last",
-        ] {
+        for how in ["gone", "half", "empty", "often", "first", "third", "middle", "last"] {
             let dir = folder.path().join("damaged");
             copy_all(&whole, &dir);
             damage(&dir.join(name), how);
             match read(&dir) {
                 Err(error) => {
                     let text = error.to_string();
-                    assert!(
-                        text.starts_with("history in ") && !text.contains('\n'),
-                        "{text}"
-                    );
+                    assert!(text.starts_with("history in ") && !text.contains('\n'), "{text}");
                     named += 1;
                 }
                 Ok(after) if after == before => {}
@@ -196,11 +180,7 @@ fn a_store_at_rest_empties_its_write_buffers_and_loses_nothing() {
     let begun = std::time::Instant::now();
     while store.db.buffered_bytes() > 64 << 10 {
         store.rest().expect("rests");
-        assert!(
-            begun.elapsed().as_secs() < 60,
-            "{} bytes stay",
-            store.db.buffered_bytes()
-        );
+        assert!(begun.elapsed().as_secs() < 60, "{} bytes stay", store.db.buffered_bytes());
         std::thread::sleep(std::time::Duration::from_millis(20));
     }
     drop(store);
@@ -285,9 +265,7 @@ fn a_table_that_was_compacted_away_is_not_damage() {
     let folder = tempfile::tempdir().expect("a folder");
     let store = flushed(folder.path());
     let listed = store.table_files();
-    store
-        .scrub(&Default::default(), &[])
-        .expect("rewrites the tables");
+    store.scrub(&Default::default(), &[]).expect("rewrites the tables");
     let mut gone = 0;
     for file in &listed {
         if let Err(error) = file.verify() {

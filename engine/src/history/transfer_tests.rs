@@ -30,11 +30,7 @@ fn open(dir: &Path) -> Arc<Store> {
 }
 
 fn record(index: u64) -> Record {
-    Record {
-        index,
-        sub: 0,
-        bytes: format!("decision {index}").into(),
-    }
+    Record { index, sub: 0, bytes: format!("decision {index}").into() }
 }
 
 /// Writes a checkpoint in which all entries belong to one customer.
@@ -48,10 +44,7 @@ fn checkpoint(store: &Store, shard: u16, indexes: RangeInclusive<u64>) {
 }
 
 fn write(store: &Store, shard: u16, waiting: &mut Waiting, up_to: u64) {
-    let mark = stored::HistoryMark {
-        up_to,
-        ..stored::HistoryMark::default()
-    };
+    let mark = stored::HistoryMark { up_to, ..stored::HistoryMark::default() };
     let today = day_of(crate::clock::wall());
     let written = store.write(shard, today, &waiting.take(), &mark);
     written.expect("it is written");
@@ -116,14 +109,8 @@ fn the_next_call_finishes_an_interrupted_deletion() {
             }
         }
         assert_eq!(store.half_forgotten(), Ok(vec![]), "{next}");
-        assert_eq!(
-            store.receipt(SHARD, 9).expect("read").is_some(),
-            next == "take"
-        );
-        assert_eq!(
-            store.receipt(SHARD + 1, 9).expect("read").map(|p| p.0),
-            Some(9)
-        );
+        assert_eq!(store.receipt(SHARD, 9).expect("read").is_some(), next == "take");
+        assert_eq!(store.receipt(SHARD + 1, 9).expect("read").map(|p| p.0), Some(9));
         let other = store.records(SHARD + 1, 7, 0).expect("they can be read");
         assert_eq!(other.len(), 9);
     }
@@ -166,10 +153,7 @@ fn history_beyond_the_mark_is_cleared_before_the_next_write() {
     found_beside(&store, 9);
     assert_eq!(store.reach(SHARD), Ok(30));
     let late = store.taken(SHARD, 30).expect_err("it was interrupted");
-    assert!(
-        late.contains("a checkpoint has since been written"),
-        "{late}"
-    );
+    assert!(late.contains("a checkpoint has since been written"), "{late}");
     // The sender starts from an outdated position, so it sends records that the store already has.
     take(&store, &pieces(&first, 2, 30));
     assert_eq!(store.taken(SHARD, 25), Ok(30));

@@ -64,8 +64,7 @@ impl Store {
         if !super::fault::is_damage(&error) {
             return Err(error);
         }
-        self.faults
-            .found_damage(format!("{}: {error}", file.path.display()));
+        self.faults.found_damage(format!("{}: {error}", file.path.display()));
         Ok(())
     }
 
@@ -78,8 +77,7 @@ impl Store {
                 recorded.map_err(|error| damaged(error.to_string()))?;
             }
         }
-        self.damage()
-            .map_or(Ok(()), |why| Err(damaged(why.to_owned())))
+        self.damage().map_or(Ok(()), |why| Err(damaged(why.to_owned())))
     }
 
     /// The first damage that a read or a verification has found since the store was opened. The store keeps accepting
@@ -91,9 +89,8 @@ impl Store {
 
 fn table_files_of(db: &Database) -> Vec<TableFile> {
     let spaces = db.supervisor.keyspaces.read();
-    let spaces: Vec<Keyspace> = spaces
-        .map(|all| all.values().cloned().collect())
-        .unwrap_or_default();
+    let spaces: Vec<Keyspace> =
+        spaces.map(|all| all.values().cloned().collect()).unwrap_or_default();
 
     let mut files = Vec::new();
     for space in spaces {

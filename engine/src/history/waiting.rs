@@ -67,16 +67,11 @@ impl Waiting {
     pub fn push(&mut self, customer: u64, record: Record, receipt: Option<u128>) {
         self.now.bytes += record.bytes.len() as u64 + RECORD_OVERHEAD;
         if let Some(hash) = receipt {
-            self.now
-                .receipts
-                .entry(hash)
-                .or_insert((record.index, record.sub));
+            self.now.receipts.entry(hash).or_insert((record.index, record.sub));
         }
         // Most customers have one record between two checkpoints, and a first push would make room for four.
         let records = self.now.records.entry(customer);
-        records
-            .or_insert_with(|| Vec::with_capacity(1))
-            .push(record);
+        records.or_insert_with(|| Vec::with_capacity(1)).push(record);
     }
 
     /// Notes a decision that event streams read.
@@ -129,8 +124,7 @@ impl Waiting {
 
     /// The customer's latest expiry by age.
     pub(crate) fn trim_of(&self, customer: u64) -> Option<Arc<Trim>> {
-        self.both(|batch| batch.trims.get(&customer).cloned())
-            .last()
+        self.both(|batch| batch.trims.get(&customer).cloned()).last()
     }
 
     /// The log index before which history is about to be deleted, for the erased and expired customers in a range.
@@ -236,9 +230,7 @@ impl Waiting {
 
     /// The evicted customers of a hash, if they are still buffered.
     pub fn evicted_of(&self, customer: u64) -> Option<Arc<[u8]>> {
-        let newest = self
-            .both(|batch| batch.evicted.get(&customer).cloned())
-            .last();
+        let newest = self.both(|batch| batch.evicted.get(&customer).cloned()).last();
         newest.flatten()
     }
 
@@ -248,9 +240,7 @@ impl Waiting {
         let taken = self.taken.as_deref();
         let batches = std::iter::once(&self.now).chain(taken);
         let all = batches.flat_map(|batch| {
-            let older = batch
-                .unmatched
-                .partition_point(|n| (n.index, n.sub) < before);
+            let older = batch.unmatched.partition_point(|n| (n.index, n.sub) < before);
             batch.unmatched[..older].iter().rev()
         });
         let mut found: Vec<Note> = Vec::new();

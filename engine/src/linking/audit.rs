@@ -29,10 +29,8 @@ pub fn linked_records(replica: &impl Replica) -> Result<Vec<CustomerState>, Read
 
 /// Describes each merge or unlink that one of its two records has and the other lacks.
 pub fn disagreements(records: &[CustomerState]) -> Vec<String> {
-    let by_key: BTreeMap<(&str, &Identifier), &CustomerState> = records
-        .iter()
-        .map(|record| ((&*record.workspace, &record.customer.key), record))
-        .collect();
+    let by_key: BTreeMap<(&str, &Identifier), &CustomerState> =
+        records.iter().map(|record| ((&*record.workspace, &record.customer.key), record)).collect();
     let listed = listed_links(records);
     let mut found = Vec::new();
     for record in records {
@@ -43,13 +41,9 @@ pub fn disagreements(records: &[CustomerState]) -> Vec<String> {
         if let RecordState::Pointer { to, revision } = &record.linking.state {
             let merge = (key.clone(), *revision);
             if !other(to).is_some_and(|other| other.adopted.contains(&merge)) {
-                report(format!(
-                    "{key} was merged into {to}, which does not have its state"
-                ));
+                report(format!("{key} was merged into {to}, which does not have its state"));
             } else if !listed.contains(&(workspace, merge)) {
-                report(format!(
-                    "{key} was unlinked from {to}, but still points to it"
-                ));
+                report(format!("{key} was unlinked from {to}, but still points to it"));
             }
         }
         for (adopted, revision) in &record.linking.adopted {
@@ -63,10 +57,7 @@ pub fn disagreements(records: &[CustomerState]) -> Vec<String> {
         for link in links.filter(|_| record.linking.state == RecordState::Customer) {
             // Finishing the merge raises the revision by one, so a higher revision means that the record was also detached.
             if revision_of(&link.identifier) > link.revision + 1 {
-                report(format!(
-                    "{} was unlinked, but {key} still lists it",
-                    link.identifier
-                ));
+                report(format!("{} was unlinked, but {key} still lists it", link.identifier));
             }
         }
     }
@@ -86,9 +77,7 @@ fn listed_links(records: &[CustomerState]) -> BTreeSet<(&str, (Identifier, u64))
                 links.extend(detached.customer.links.linked.iter().cloned());
             }
         }
-        let merges = links
-            .into_iter()
-            .map(|link| (link.identifier, link.revision));
+        let merges = links.into_iter().map(|link| (link.identifier, link.revision));
         listed.extend(merges.map(|merge| (&*record.workspace, merge)));
     }
     listed

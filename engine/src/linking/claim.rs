@@ -48,9 +48,7 @@ pub(super) fn terms(signal: &Signal) -> stored::Freeze {
     stored::Freeze {
         cause: Some(cause_to(&cause)),
         // An imported signal without a time counts as occurring now: the adopting record clamps `i64::MAX` to its own clock.
-        history: signal
-            .history
-            .then(|| signal.time.map_or(i64::MAX, |time| time.0)),
+        history: signal.history.then(|| signal.time.map_or(i64::MAX, |time| time.0)),
         occurred: signal.time.map(|time| time.0),
         ..Default::default()
     }
@@ -68,13 +66,8 @@ impl Claim {
         let is_possible = customer.owns(strongest)
             && settings.keeps_key(&customer.key, identifier)
             && !conflicts.any(|conflict| conflict.identifier == *identifier)
-            && settings
-                .conflict(customer, &empty, &route.identifiers, identifier)
-                .is_none();
-        is_possible.then(|| Claim {
-            identifier: identifier.clone(),
-            expected: ours.revision,
-        })
+            && settings.conflict(customer, &empty, &route.identifiers, identifier).is_none();
+        is_possible.then(|| Claim { identifier: identifier.clone(), expected: ours.revision })
     }
 
     fn freeze(&self, customer: &Identifier, signal: &Signal) -> stored::Freeze {

@@ -52,10 +52,7 @@ impl Merges {
     pub(crate) fn wait(&self, record: &CustomerKey) -> Waiting<'_> {
         self.offered.lock().insert(record.clone(), Instant::now());
         let record = record.clone();
-        Waiting {
-            merges: self,
-            record,
-        }
+        Waiting { merges: self, record }
     }
 }
 

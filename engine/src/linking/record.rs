@@ -118,9 +118,7 @@ pub fn apply(
             // This cannot fail, because the owner made the same call on the same state before
             // proposing the step.
             drop(Arc::make_mut(&mut record.customer).unlink(&identifier));
-            Arc::make_mut(&mut record.customer)
-                .activity
-                .forget(&step.types);
+            Arc::make_mut(&mut record.customer).activity.forget(&step.types);
             record.linking.detaches.push(detach);
         }
         Step::Detach(detach) => {

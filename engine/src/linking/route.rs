@@ -98,10 +98,7 @@ impl<'a> Router<'a> {
     /// Makes [`Router::send`] start from a reply that the caller has already received, and that was
     /// not [final](is_final).
     pub fn after(self, first_reply: Option<Reply>) -> Router<'a> {
-        Router {
-            first_reply,
-            ..self
-        }
+        Router { first_reply, ..self }
     }
 
     /// Links a signal's identifiers and has their customer decide it. Never returns [`Reply::Link`].
@@ -112,12 +109,7 @@ impl<'a> Router<'a> {
         // The last imported signal was a duplicate, but its record may have been merged before it
         // fired the overdue timers. Tell the current customer that the import has ended, so that
         // they fire.
-        if let (
-            Some(mut end),
-            Reply::Receipt(v1::Receipt {
-                duplicate: true, ..
-            }),
-        ) = (end, &reply)
+        if let (Some(mut end), Reply::Receipt(v1::Receipt { duplicate: true, .. })) = (end, &reply)
         {
             if let Input::Signal { sent, .. } = Arc::make_mut(&mut end) {
                 sent.set_history(v1::History::End);
@@ -328,11 +320,7 @@ impl<'a> Router<'a> {
         freeze: &stored::Freeze,
     ) -> Result<bool, Failure> {
         let keeps_key = settings.keeps_key(&ours.customer.key, &theirs.customer.key);
-        let (from, into) = if keeps_key {
-            (theirs, ours)
-        } else {
-            (ours, theirs)
-        };
+        let (from, into) = if keeps_key { (theirs, ours) } else { (ours, theirs) };
         let freeze = stored::Freeze {
             revision: from.revision,
             into: Some(merge_to(&into.customer.key, into.revision)),
@@ -364,11 +352,7 @@ impl<'a> Router<'a> {
     }
 
     fn check_deadline(&self) -> Result<(), Failure> {
-        if Instant::now() + LAST_MOMENT < self.until {
-            Ok(())
-        } else {
-            Err(Failure::TimedOut)
-        }
+        if Instant::now() + LAST_MOMENT < self.until { Ok(()) } else { Err(Failure::TimedOut) }
     }
 }
 

@@ -62,12 +62,7 @@ pub(crate) fn to_store(
     record: &CustomerState,
     input: &Input,
 ) -> Option<String> {
-    let Input::ActionResult {
-        execution: key,
-        action,
-        ..
-    } = input
-    else {
+    let Input::ActionResult { execution: key, action, .. } = input else {
         return None;
     };
     let execution: &Execution = record.execution(&key.journey, key.instance.as_deref(), key.run)?;
@@ -107,17 +102,10 @@ pub(crate) fn missed_signal(
         return None;
     }
     let (execution, action, json) = reported(record, input)?;
-    let delivery = serde_json::from_str::<Delivery>(&json)
-        .ok()
-        .filter(|one| !one.signalled)?;
+    let delivery = serde_json::from_str::<Delivery>(&json).ok().filter(|one| !one.signalled)?;
     let mut event = Follower::pending(&record.workspace, execution, action)?;
     delivery.add_to(&mut event);
-    let signal = signal_about(
-        &event,
-        &record.customer.key,
-        SENT_SIGNAL,
-        serde_json::json!({}),
-    );
+    let signal = signal_about(&event, &record.customer.key, SENT_SIGNAL, serde_json::json!({}));
     let (_, input) = Input::signal(&record.workspace, signal).ok()?;
     is_customer_email(&event).then_some(input)
 }

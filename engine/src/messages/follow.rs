@@ -58,10 +58,7 @@ pub(crate) struct Follower<'a> {
 
 impl<'a> Follower<'a> {
     pub fn new(shard: &'a ShardContext) -> Follower<'a> {
-        Follower {
-            shard: Some(shard),
-            ..Follower::default()
-        }
+        Follower { shard: Some(shard), ..Follower::default() }
     }
 
     /// Describes one of an execution's pending emails.
@@ -72,12 +69,7 @@ impl<'a> Follower<'a> {
     ) -> Option<MessageEvent> {
         let mut follower = Follower::default();
         follower.take_over(workspace, execution);
-        Some(
-            follower
-                .unsent
-                .remove(&(execution.id(workspace), action))?
-                .1,
-        )
+        Some(follower.unsent.remove(&(execution.id(workspace), action))?.1)
     }
 
     /// Processes the record's next decision, and returns the message events that it contains.
@@ -97,10 +89,7 @@ impl<'a> Follower<'a> {
             }
             Cause::Command(command) => {
                 if let Some(left) = command.left.as_deref() {
-                    self.take_over(
-                        workspace,
-                        &execution_from(left.clone(), &decision.customer)?,
-                    );
+                    self.take_over(workspace, &execution_from(left.clone(), &decision.customer)?);
                 }
             }
             Cause::Action(cause) if cause.delivery == ON_CHANNEL.as_bytes() => {
@@ -150,10 +139,7 @@ impl<'a> Follower<'a> {
         let id = execution.id(workspace);
         self.versions.insert(id, execution.version);
         let owed = execution.owed.iter().map(|o| (o.number, o.key, &o.action));
-        let failed = execution
-            .failed
-            .iter()
-            .map(|f| (f.number, f.key, &f.action));
+        let failed = execution.failed.iter().map(|f| (f.number, f.key, &f.action));
         for (number, key, action) in owed.chain(failed) {
             if let Some(mut message) = self.describe(workspace, action) {
                 identify(&mut message, idempotency_key(id, key, action));
@@ -168,10 +154,7 @@ impl<'a> Follower<'a> {
     /// Describes a message from its action alone; `None` if the action cannot be a message. A webhook or call that is not
     /// currently a contact channel produces no events, unless its result shows that it was a channel at the time.
     fn describe(&self, workspace: &str, action: &Action) -> Option<MessageEvent> {
-        let mut message = MessageEvent {
-            place: action.place.clone(),
-            ..MessageEvent::default()
-        };
+        let mut message = MessageEvent { place: action.place.clone(), ..MessageEvent::default() };
         if action.kind.goes_to(Destination::Relay) {
             let fields = action.fields();
             let text = |name: &str| fields.get(name).map(Value::to_text).unwrap_or_default();
@@ -216,14 +199,9 @@ impl<'a> Follower<'a> {
                     EventKind::Unrendered { error, .. } => occurs(&message, Kind::Failed, error),
                     _ => occurs(&message, Kind::Waiting, ""),
                 });
-                self.unsent
-                    .insert((id, event.number), (action.clone(), message));
+                self.unsent.insert((id, event.number), (action.clone(), message));
             }
-            EventKind::Retried {
-                action: number,
-                new_key,
-                ..
-            } => {
+            EventKind::Retried { action: number, new_key, .. } => {
                 let (action, message) = self.unsent.get_mut(&(id, *number))?;
                 // Drop the failure that precedes the manual retry of a pending message, because the message did not really fail.
                 self.events.retain(|earlier| earlier.email != message.email);
@@ -253,11 +231,7 @@ impl<'a> Follower<'a> {
                 };
                 self.events.push(occurs(message, kind, error));
             }
-            EventKind::Settled {
-                action,
-                outcome: ActionOutcome::Skipped { reason },
-                ..
-            } => {
+            EventKind::Settled { action, outcome: ActionOutcome::Skipped { reason }, .. } => {
                 let (_, message) = self.unsent.remove(&(id, *action))?;
                 match Reason::of(reason) {
                     Reason::HistoryImport => {
@@ -266,18 +240,13 @@ impl<'a> Follower<'a> {
                     _ => self.events.push(occurs(&message, Kind::Skipped, reason)),
                 }
             }
-            EventKind::Settled {
-                action,
-                outcome: ActionOutcome::Done { detail },
-                ..
-            } => {
+            EventKind::Settled { action, outcome: ActionOutcome::Done { detail }, .. } => {
                 let (_, mut message) = self.unsent.remove(&(id, *action))?;
                 if let Cause::Action(cause) = &decision.cause
                     && message.channel == EMAIL
                     && let Ok(delivery) = serde_json::from_slice::<Delivery>(&cause.delivery)
                 {
-                    self.signalled
-                        .extend(delivery.signalled.then_some(message.email));
+                    self.signalled.extend(delivery.signalled.then_some(message.email));
                     delivery.add_to(&mut message);
                 } else if let Some((_, to)) = detail.rsplit_once(READDRESSED) {
                     to.clone_into(&mut message.to);
@@ -311,10 +280,7 @@ impl<'a> Follower<'a> {
         }
         let data: serde_json::Value = serde_json::from_slice(&signal.data).unwrap_or_default();
         let text = |name: &str| data[name].as_str().unwrap_or_default().to_owned();
-        let first = decision
-            .counted
-            .as_ref()
-            .and_then(|c| c.engagement.as_deref());
+        let first = decision.counted.as_ref().and_then(|c| c.engagement.as_deref());
         let (is_feedback, is_complaint) = (signal.r#type == FEEDBACK, data["complaint"] == true);
         for (kind, applies) in [
             (Kind::Opened, first.is_some_and(|first| first.opened)),
@@ -330,22 +296,18 @@ impl<'a> Follower<'a> {
                 continue;
             }
             // After a merge, the email may be in another record's history. In that case, describe it from the signal's data.
-            let message = self
-                .sent
-                .get(&email)
-                .cloned()
-                .unwrap_or_else(|| MessageEvent {
-                    email,
-                    id: id.to_owned(),
-                    journey: text("journey"),
-                    instance: data["instance"].as_str().map(str::to_owned),
-                    version: data["version"].as_u64().unwrap_or_default() as u32,
-                    place: text("place"),
-                    channel: EMAIL.to_owned(),
-                    to: text("to"),
-                    template: text("template"),
-                    ..MessageEvent::default()
-                });
+            let message = self.sent.get(&email).cloned().unwrap_or_else(|| MessageEvent {
+                email,
+                id: id.to_owned(),
+                journey: text("journey"),
+                instance: data["instance"].as_str().map(str::to_owned),
+                version: data["version"].as_u64().unwrap_or_default() as u32,
+                place: text("place"),
+                channel: EMAIL.to_owned(),
+                to: text("to"),
+                template: text("template"),
+                ..MessageEvent::default()
+            });
             self.events.push(MessageEvent {
                 kind: kind.into(),
                 time: decision.occurred.0,
@@ -384,10 +346,7 @@ pub(crate) fn replay(
         // record's history.
         for event in &mut events {
             if let Some(customer) = &follower.merged
-                && matches!(
-                    event.kind(),
-                    Kind::Opened | Kind::Clicked | Kind::Unsubscribed
-                )
+                && matches!(event.kind(), Kind::Opened | Kind::Clicked | Kind::Unsubscribed)
                 && event.to.is_empty()
             {
                 if elsewhere.iter().all(|other| other.email != event.email) {
@@ -407,15 +366,9 @@ pub(crate) fn replay(
 /// Whether a decision may settle a message or record a reaction to one.
 pub(crate) fn may_have_events(decision: &Decision) -> bool {
     let mut events = decision.parts.iter().flat_map(|part| &part.events);
-    events.any(|event| {
-        matches!(
-            event.what,
-            EventKind::Settled { .. } | EventKind::Unrendered { .. }
-        )
-    }) || decision
-        .counted
-        .as_ref()
-        .is_some_and(|c| c.engagement.is_some())
+    events
+        .any(|event| matches!(event.what, EventKind::Settled { .. } | EventKind::Unrendered { .. }))
+        || decision.counted.as_ref().is_some_and(|c| c.engagement.is_some())
         || left_out_event(decision).is_some()
         || matches!(&decision.cause, Cause::Signal(sent) if sent.r#type == FEEDBACK || sent.r#type == UNSUBSCRIBED_SIGNAL)
 }
@@ -450,9 +403,7 @@ pub(crate) fn decode(decision: &[u8]) -> Result<Option<Decision>, Unreadable> {
         || any(decision, &SIGNAL_TYPE, &|kind| {
             Ok(kind == UNSUBSCRIBED_SIGNAL.as_bytes() || kind == FEEDBACK.as_bytes())
         })?;
-    is_needed
-        .then(|| Decision::decode(&Bytes::copy_from_slice(decision)))
-        .transpose()
+    is_needed.then(|| Decision::decode(&Bytes::copy_from_slice(decision))).transpose()
 }
 
 /// A predicate on the bytes of a protobuf field.

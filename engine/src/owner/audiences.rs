@@ -70,10 +70,7 @@ async fn wake_due(shard: &Shard) {
         }
         let (hashes, first) = {
             let due = &mut context.state.lock().audiences_due;
-            (
-                due.take(now, turns::REFRESHES, now.plus(RETRY)),
-                due.first(),
-            )
+            (due.take(now, turns::REFRESHES, now.plus(RETRY)), due.first())
         };
         if hashes.is_empty() {
             let until_first = first.map(|first| first.since(now).0.unsigned_abs());
@@ -121,12 +118,7 @@ fn records_due(context: &ShardContext, hashes: &[u64], now: Time) -> Vec<Custome
     let mut found = Vec::new();
     for &hash in hashes {
         if let Ok((bucket, _)) = read::bucket(context, hash).inspect_err(report) {
-            found.extend(
-                bucket
-                    .iter()
-                    .filter(is_due)
-                    .map(|r| CustomerKey::of(hash, r)),
-            );
+            found.extend(bucket.iter().filter(is_due).map(|r| CustomerKey::of(hash, r)));
         }
     }
     found
@@ -150,9 +142,7 @@ pub(super) async fn decide(shard: &Shard, inputs: Vec<(CustomerKey, Input)>) -> 
         let (sender, reply) = oneshot::channel();
         // If the request is rejected, dropping it replies with an unknown outcome, which counts as
         // a failure below.
-        let _ = shard
-            .customers
-            .submit_inner(customer, Arc::new(input), Responder::once(sender));
+        let _ = shard.customers.submit_inner(customer, Arc::new(input), Responder::once(sender));
         reply
     });
     let decided = async { futures::future::join_all(replies.collect::<Vec<_>>()).await };

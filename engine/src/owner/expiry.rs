@@ -53,17 +53,10 @@ pub(super) async fn run(shard: &Shard) {
             && (periods != known || !quiet.contains(&now))
         {
             let is_complete = round(shard).await.unwrap_or_else(|error| {
-                tracing::error!(
-                    shard = shard.number,
-                    error,
-                    "cannot search for expired history"
-                );
+                tracing::error!(shard = shard.number, error, "cannot search for expired history");
                 false
             });
-            (known, quiet) = (
-                periods,
-                now..now.plus(if is_complete { ROUND } else { RETRY }),
-            );
+            (known, quiet) = (periods, now..now.plus(if is_complete { ROUND } else { RETRY }));
         }
         tokio::time::sleep(TICK).await;
     }
@@ -72,9 +65,7 @@ pub(super) async fn run(shard: &Shard) {
 fn periods(context: &ShardContext) -> Vec<(String, u32)> {
     let view = context.view();
     let workspaces = view.workspaces.iter();
-    workspaces
-        .filter_map(|(name, space)| Some((name.clone(), space.history_days?)))
-        .collect()
+    workspaces.filter_map(|(name, space)| Some((name.clone(), space.history_days?))).collect()
 }
 
 /// Scans every record once, and returns whether all due expiries succeeded.
@@ -115,11 +106,7 @@ fn find_due(context: &ShardContext, from: u64) -> Result<(Vec<Due>, Option<u64>)
         let has_old = matches!(boundary, Ok(Some(_)));
         let (kept, moved) = (Trim::new(record).kept, record.linking.moved.clone());
         if moved.iter().any(|(id, _)| kept.contains(id)) || has_old {
-            found.push(Due {
-                key: CustomerKey::of(hash, record),
-                cutoff,
-                moved,
-            });
+            found.push(Due { key: CustomerKey::of(hash, record), cutoff, moved });
         }
         Ok(())
     })?;

@@ -85,8 +85,7 @@ impl SendingHold {
     /// Waits until the results of all running attempts are committed, and records the leases that workers still hold.
     /// Returns false if the next owner may repeat something.
     pub async fn settled(&self, until: Instant) -> bool {
-        self.settle(until, until.min(Instant::now() + CALLS_WITHIN))
-            .await
+        self.settle(until, until.min(Instant::now() + CALLS_WITHIN)).await
     }
 
     /// Like [`SendingHold::settled`], but waits for workers right up to `until`, because no node

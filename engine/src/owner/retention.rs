@@ -43,9 +43,7 @@ pub(super) async fn run(context: Arc<ShardContext>, customers: Arc<ActiveCustome
         tokio::time::sleep(PAUSE).await;
         let (history, shard) = (context.history.clone(), context.shard);
         let read = context.env.executor.blocking(move || {
-            history
-                .evicted_from(shard, from, limits::LEAVING)
-                .map_err(|e| e.to_string())
+            history.evicted_from(shard, from, limits::LEAVING).map_err(|e| e.to_string())
         });
         let found = read.await.flatten().unwrap_or_else(|error| {
             tracing::error!(shard, error, "customers cannot be read for their retention");

@@ -53,11 +53,7 @@ pub(super) async fn run(shard: &Shard, session: &Session) {
         session.repair_wanted.notified().await;
         while shard.context.has(Feature::TimeRepair) && shard.time_ahead().is_some() {
             if let Err(error) = pass(shard, session).await {
-                tracing::warn!(
-                    shard = shard.number,
-                    error,
-                    "the time repair will be retried"
-                );
+                tracing::warn!(shard = shard.number, error, "the time repair will be retried");
             }
             tokio::time::sleep(PAUSE).await;
         }
@@ -73,18 +69,13 @@ async fn pass(shard: &Shard, session: &Session) -> Result<(), String> {
     let was_ahead = is_ahead();
     session.rewind();
     proposer::commit(&shard.group, stored::CatalogAt::default()).await?;
-    let pass = decide_all(shard, Input::RepairTime, |record, now| {
-        record.changed_at() > now
-    })
-    .await?;
+    let pass =
+        decide_all(shard, Input::RepairTime, |record, now| record.changed_at() > now).await?;
     let is_clean = !was_ahead && pass.found == 0;
     // Check the clock again: merging in a record from an unrepaired shard pushes it forward.
     if is_clean && !is_ahead() {
-        let entry = stored::CatalogAt {
-            at: session.at().0,
-            rewinds: true,
-            ..stored::CatalogAt::default()
-        };
+        let entry =
+            stored::CatalogAt { at: session.at().0, rewinds: true, ..stored::CatalogAt::default() };
         proposer::commit(&shard.group, entry).await?;
         tracing::info!(shard = shard.number, "the shard's time has been repaired");
     }
@@ -120,18 +111,13 @@ pub(super) async fn decide_all(
         };
         from = Bound::Excluded(*last);
         let reader = context.clone();
-        let found = context
-            .env
-            .executor
-            .blocking(move || records_ahead(&reader, &hashes, is_ahead));
+        let found =
+            context.env.executor.blocking(move || records_ahead(&reader, &hashes, is_ahead));
         let mut replies = Vec::new();
         for customer in found.await.flatten()? {
             let (sender, reply) = oneshot::channel();
             let responder = Responder::once(sender);
-            if let Err(refused) = shard
-                .customers
-                .submit_inner(customer, input.clone(), responder)
-            {
+            if let Err(refused) = shard.customers.submit_inner(customer, input.clone(), responder) {
                 refused.responder.give(refused.reply);
             }
             replies.push(reply);
@@ -153,9 +139,7 @@ fn records_ahead(
     for &hash in hashes {
         let (bucket, _) = read::bucket(context, hash).map_err(|error| error.to_string())?;
         let limit = context.env.clock.now().plus(NEGLIGIBLE);
-        let ahead = bucket
-            .iter()
-            .filter(|r| is_ahead(r, limit) && !r.is_tombstone());
+        let ahead = bucket.iter().filter(|r| is_ahead(r, limit) && !r.is_tombstone());
         found.extend(ahead.map(|record| CustomerKey::of(hash, record)));
     }
     Ok(found)

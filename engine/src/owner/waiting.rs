@@ -42,9 +42,8 @@ impl Shard {
         let (mut from, mut is_complete) = (0, true);
         while until.is_none_or(|until| Instant::now() < until) {
             let (slots, next) = scan::slots(self, from..=u64::MAX, PAGE);
-            for (_, slot) in slots
-                .iter()
-                .filter(|(_, slot)| slot.next_due().is_some() && wanted(slot))
+            for (_, slot) in
+                slots.iter().filter(|(_, slot)| slot.next_due().is_some() && wanted(slot))
             {
                 let Ok(Some(bucket)) = slot.open() else {
                     is_complete = false;
@@ -187,9 +186,7 @@ impl Shard {
         listed: &WorkItem,
         until: Instant,
     ) -> bool {
-        let skipped = || AttemptResult::Skipped {
-            reason: DISCARDED.to_owned(),
-        };
+        let skipped = || AttemptResult::Skipped { reason: DISCARDED.to_owned() };
         while self.is_discarding(pause) {
             let Some(message) = self.still_pending(listed) else {
                 return false;

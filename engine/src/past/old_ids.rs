@@ -39,9 +39,7 @@ impl List {
 
     fn indexes(&self, id: u128) -> Vec<u64> {
         let from = self.ids.partition_point(|known| known.0 < id as u64);
-        let matches = self.ids[from..]
-            .iter()
-            .take_while(|known| known.0 == id as u64);
+        let matches = self.ids[from..].iter().take_while(|known| known.0 == id as u64);
         matches.map(|known| known.1).collect()
     }
 }
@@ -69,9 +67,7 @@ impl OldIds {
         while let Some(next) = dropped {
             self.bytes -= self.lists.remove(&next).map_or(0, |old| old.bytes());
             let following = self.lists.range(hash..).chain(&self.lists).next();
-            dropped = following
-                .map(|(hash, _)| *hash)
-                .filter(|_| self.bytes > CACHE_BYTES);
+            dropped = following.map(|(hash, _)| *hash).filter(|_| self.bytes > CACHE_BYTES);
         }
         self.lists.insert(hash, Arc::new(list));
     }
@@ -86,19 +82,11 @@ pub(crate) fn find(
     id: u128,
     now: Time,
 ) -> Result<Option<(u64, Decision)>, ReadError> {
-    let known = context
-        .old_ids
-        .lock()
-        .lists
-        .get(&hash)
-        .cloned()
-        .unwrap_or_default();
+    let known = context.old_ids.lock().lists.get(&hash).cloned().unwrap_or_default();
     let mut indexes = known.indexes(id);
     if known.valid_until < now {
-        let (mut list, margin) = (
-            List::clone(&known),
-            Span(context.dedup_window.0.min(INDEXED.0) / 2),
-        );
+        let (mut list, margin) =
+            (List::clone(&known), Span(context.dedup_window.0.min(INDEXED.0) / 2));
         records_while(context, hash, from.max(known.next), |record| {
             let outline = Outline::read(&record.bytes)?;
             if let Some(signal) = outline.signal {
@@ -134,18 +122,8 @@ mod tests {
         let mut cache = OldIds::default();
         for n in 0..100_u64 {
             let (hash, ids) = (n * 7 % 40, vec![(5, 1); 50_000]);
-            cache.insert(
-                hash,
-                List {
-                    ids,
-                    next: 1,
-                    valid_until: Time(9),
-                },
-            );
-            assert_eq!(
-                cache.bytes,
-                cache.lists.values().map(|list| list.bytes()).sum::<usize>()
-            );
+            cache.insert(hash, List { ids, next: 1, valid_until: Time(9) });
+            assert_eq!(cache.bytes, cache.lists.values().map(|list| list.bytes()).sum::<usize>());
             assert!(cache.bytes <= CACHE_BYTES);
             assert!(cache.rules_out(hash, 6, Time(9)));
             assert!(!cache.rules_out(hash, 5, Time(9)) && !cache.rules_out(hash, 6, Time(10)));

@@ -50,10 +50,7 @@ fn wants_data(request: &PastRequest, kind: &str, occurred: i64) -> Option<bool> 
 
 /// The requested types that are notices of joining or leaving an audience. Traces do not contain these.
 fn notices(request: &PastRequest) -> impl Iterator<Item = &String> {
-    request
-        .types
-        .keys()
-        .filter(|kind| notice_of(kind).is_some())
+    request.types.keys().filter(|kind| notice_of(kind).is_some())
 }
 
 fn needs_messages(context: &ShardContext, request: &PastRequest) -> bool {
@@ -65,22 +62,15 @@ fn needs_messages(context: &ShardContext, request: &PastRequest) -> bool {
 fn new_page(record: &CustomerState, request: &PastRequest) -> PastPage {
     let mut page = PastPage::default();
     let expired = record.expired.iter().filter(|_| request.from == 0);
-    for seen in expired
-        .flat_map(|expired| &expired.seen)
-        .flat_map(|seen| &seen.signals)
-    {
-        page.earliest = Some(
-            page.earliest
-                .map_or(seen.first, |time| time.min(seen.first)),
-        );
+    for seen in expired.flat_map(|expired| &expired.seen).flat_map(|seen| &seen.signals) {
+        page.earliest = Some(page.earliest.map_or(seen.first, |time| time.min(seen.first)));
         if wants_data(request, &seen.r#type, seen.last).is_some() {
-            page.signals
-                .extend([seen.first, seen.last].map(|occurred| PastSignal {
-                    r#type: seen.r#type.clone(),
-                    occurred,
-                    signal: None,
-                    expired: true,
-                }));
+            page.signals.extend([seen.first, seen.last].map(|occurred| PastSignal {
+                r#type: seen.r#type.clone(),
+                occurred,
+                signal: None,
+                expired: true,
+            }));
         }
     }
     page
@@ -106,10 +96,7 @@ pub(super) fn from_trace(
         if wants_none {
             break;
         }
-        let kind = state
-            .traces
-            .types()
-            .get((step.activity as usize).wrapping_sub(1));
+        let kind = state.traces.types().get((step.activity as usize).wrapping_sub(1));
         is_complete &= kind.is_some();
         if let Some(kind) = kind
             && let Some(with_data) = wants_data(request, kind, step.time)
@@ -150,9 +137,8 @@ fn from_history(
         if follower.is_none() && !may_add_to(&page, request, encoded)? {
             return Ok(true);
         }
-        let decision = Decision::decode(&wire::without(encoded, |field| {
-            skipped.contains(&field.number)
-        }))?;
+        let decision =
+            Decision::decode(&wire::without(encoded, |field| skipped.contains(&field.number)))?;
         if decision.workspace != record.workspace || decision.customer != record.customer.key {
             return Ok(true);
         }
@@ -179,10 +165,7 @@ fn from_history(
             if request.messages {
                 bytes += event.encoded_len();
                 page.messages.push(event);
-            } else if follower
-                .as_ref()
-                .is_some_and(|follower| follower.lacks_signal(&event))
-            {
+            } else if follower.as_ref().is_some_and(|follower| follower.lacks_signal(&event)) {
                 signal = Some(signal_about(
                     &event,
                     &decision.customer,
@@ -261,10 +244,7 @@ mod tests {
     }
 
     fn signal(kind: &str) -> Cause {
-        Cause::Signal(v1::Signal {
-            r#type: kind.to_owned(),
-            ..Default::default()
-        })
+        Cause::Signal(v1::Signal { r#type: kind.to_owned(), ..Default::default() })
     }
 
     #[test]
@@ -277,17 +257,9 @@ mod tests {
             (signal("view"), 20, Some(10), false),
             (signal("view"), -5, Some(10), true),
             (signal("view"), 20, None, true),
-            (
-                Cause::Release(stored::ReleaseCause::default()),
-                5,
-                None,
-                false,
-            ),
+            (Cause::Release(stored::ReleaseCause::default()), 5, None, false),
         ] {
-            let page = PastPage {
-                earliest,
-                ..Default::default()
-            };
+            let page = PastPage { earliest, ..Default::default() };
             let whole = decision(cause, occurred);
             let found = may_add_to(&page, &request, &whole.encode_to_vec());
             assert_eq!(found.unwrap(), expected, "{whole:?}");
@@ -304,9 +276,8 @@ mod tests {
             counted: Some(Default::default()),
             ..input.clone()
         };
-        let partial = wire::without(&whole.encode_to_vec(), |field| {
-            EFFECTS.contains(&field.number)
-        });
+        let partial =
+            wire::without(&whole.encode_to_vec(), |field| EFFECTS.contains(&field.number));
         assert_eq!(stored::Decision::decode(partial).unwrap(), input);
     }
 }

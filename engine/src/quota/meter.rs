@@ -91,10 +91,7 @@ impl Meters {
     pub(super) fn of(&self, workspace: &str) -> Arc<Meter> {
         let mut all = self.all.lock();
         let meter = all.entry(workspace.to_owned()).or_insert_with(|| {
-            Arc::new(Meter {
-                counts: Mutex::default(),
-                synced: self.synced.clone(),
-            })
+            Arc::new(Meter { counts: Mutex::default(), synced: self.synced.clone() })
         });
         meter.clone()
     }
@@ -110,10 +107,7 @@ impl Meters {
         for (workspace, meter) in self.all.lock().iter() {
             let mut counts = meter.counts.lock();
             if is_future_day(counts.day, now) {
-                *counts = Counts {
-                    reserved_moves: counts.reserved_moves,
-                    ..Counts::default()
-                };
+                *counts = Counts { reserved_moves: counts.reserved_moves, ..Counts::default() };
             }
             let elapsed = now.since(counts.measured_at).seconds().max(1.0);
             counts.own.signals_per_second = (counts.signals as f64 / elapsed).ceil() as u64;
@@ -233,9 +227,7 @@ impl Meter {
         let paid_at = counts.paid_at.max(now);
         let wait = paid_at - now - (SECOND - interval).max(0);
         if wait > 0 {
-            return Err(Duration::from_nanos(
-                u64::try_from(wait).unwrap_or(u64::MAX),
-            ));
+            return Err(Duration::from_nanos(u64::try_from(wait).unwrap_or(u64::MAX)));
         }
         counts.paid_at = paid_at + interval * i128::from(count);
         counts.signals += count;

@@ -12,11 +12,7 @@ fn at(text: &str) -> Time {
 fn allowance(meters: &Meters, zone: &str) -> Allowance {
     let record = Workspace {
         time_zone: zone.to_owned(),
-        quotas: Some(Quotas {
-            moves_per_day: 3,
-            signals_per_second: 10,
-            ..Quotas::default()
-        }),
+        quotas: Some(Quotas { moves_per_day: 3, signals_per_second: 10, ..Quotas::default() }),
         ..with_defaults("shop")
     };
     Allowance::new(&record, meters)
@@ -80,9 +76,7 @@ fn busy_nodes_share_the_signal_rate() {
     let now = at("2026-03-01T12:00:00Z");
     let admitted = |meters: &Meters| {
         let shop = allowance(meters, "UTC");
-        (0..20)
-            .filter(|_| shop.admit_signals(1, now).is_ok())
-            .count()
+        (0..20).filter(|_| shop.admit_signals(1, now).is_ok()).count()
     };
     let (first, second) = (synced(), synced());
     allowance(&first, "UTC");

@@ -55,9 +55,7 @@ impl InFlight {
         };
         let taken = self
             .count
-            .fetch_update(Ordering::SeqCst, Ordering::SeqCst, |n| {
-                (n < limit).then_some(n + 1)
-            });
+            .fetch_update(Ordering::SeqCst, Ordering::SeqCst, |n| (n < limit).then_some(n + 1));
         taken.is_ok()
     }
 
@@ -97,9 +95,7 @@ impl Permit {
                 return Err(cause);
             }
         }
-        Ok(Permit {
-            all_in_flight: wanted.map(|(in_flight, ..)| in_flight.clone()),
-        })
+        Ok(Permit { all_in_flight: wanted.map(|(in_flight, ..)| in_flight.clone()) })
     }
 }
 

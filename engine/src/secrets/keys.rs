@@ -61,12 +61,8 @@ impl KeySource {
         let path = std::path::absolute(path)?;
         if !path.try_exists()? {
             let part = path.with_extension("key.part");
-            let mut file = File::options()
-                .write(true)
-                .create(true)
-                .truncate(true)
-                .mode(0o600)
-                .open(&part)?;
+            let mut file =
+                File::options().write(true).create(true).truncate(true).mode(0o600).open(&part)?;
             writeln!(file, "{}", generate_key().map_err(io::Error::other)?)?;
             file.sync_all()?;
             fs::rename(&part, &path)?;
@@ -195,9 +191,7 @@ impl Keyring {
         let damaged = "its stored value is damaged; set it again";
         let (nonce, body) = sealed[ID_BYTES..].split_first_chunk().ok_or(damaged)?;
         let (nonce, mut body) = (Nonce::assume_unique_for_key(*nonce), body.to_vec());
-        let opened = key
-            .cipher
-            .open_in_place(nonce, binding(scope, name), &mut body);
+        let opened = key.cipher.open_in_place(nonce, binding(scope, name), &mut body);
         Ok(opened.map_err(|_| damaged)?.to_vec())
     }
 }
@@ -259,10 +253,7 @@ mod tests {
             let mut changed = sealed.clone();
             changed[at] ^= 1;
             assert!(keys.open("shop", "crm", &changed).is_err(), "byte {at}");
-            assert!(
-                keys.open("shop", "crm", &sealed[..at]).is_err(),
-                "{at} bytes"
-            );
+            assert!(keys.open("shop", "crm", &sealed[..at]).is_err(), "{at} bytes");
         }
     }
 
@@ -288,10 +279,7 @@ mod tests {
         ] {
             let error = Keyring::parse(&text).err().unwrap();
             assert!(error.contains(expected), "{error}");
-            assert!(
-                !error.contains("hunter") && !error.contains("aHVu"),
-                "{error}"
-            );
+            assert!(!error.contains("hunter") && !error.contains("aHVu"), "{error}");
         }
     }
 }

@@ -104,13 +104,9 @@ impl Decision {
     pub fn execution_id(&self, part: &DecisionPart) -> ExecutionId {
         let instance = part.instance.as_deref();
         match &part.origin {
-            Some(origin) => ExecutionId::new(
-                &self.workspace,
-                &origin.key,
-                &part.journey,
-                instance,
-                origin.run,
-            ),
+            Some(origin) => {
+                ExecutionId::new(&self.workspace, &origin.key, &part.journey, instance, origin.run)
+            }
             None => ExecutionId {
                 customer: self.hash,
                 slot: slot_hash(&part.journey, instance),
@@ -164,17 +160,12 @@ impl Decision {
     }
 
     pub fn decode(bytes: &Bytes) -> Result<Decision, Unreadable> {
-        let message = stored::Decision::decode(bytes.clone()).map_err(|e| Unreadable {
-            what: "a decision",
-            why: e.to_string(),
-        })?;
+        let message = stored::Decision::decode(bytes.clone())
+            .map_err(|e| Unreadable { what: "a decision", why: e.to_string() })?;
         let (at, occurred) = (Time(message.at), Time(message.occurred));
         let customer = identifier_from(need(message.customer, "the customer of a decision")?);
         let hash = crate::erasure::hash_of(&message.workspace, &customer);
-        let cause = need(
-            message.cause.and_then(|c| c.cause),
-            "the cause of a decision",
-        )?;
+        let cause = need(message.cause.and_then(|c| c.cause), "the cause of a decision")?;
         let mut parts = Vec::with_capacity(message.parts.len());
         for p in message.parts {
             let at = p.at.map_or(at, Time);
@@ -201,11 +192,7 @@ impl Decision {
             at,
             occurred,
             cause,
-            change: message
-                .change
-                .map(change_from)
-                .transpose()?
-                .unwrap_or_default(),
+            change: message.change.map(change_from).transpose()?.unwrap_or_default(),
             parts,
             catalog: message.catalog,
             content: message.content,

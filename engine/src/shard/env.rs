@@ -14,9 +14,6 @@ pub struct ShardEnv {
 impl ShardEnv {
     /// The real clock and threads.
     pub fn real() -> ShardEnv {
-        ShardEnv {
-            clock: Clock::Wall,
-            executor: Executor::Threads,
-        }
+        ShardEnv { clock: Clock::Wall, executor: Executor::Threads }
     }
 }

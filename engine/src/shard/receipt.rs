@@ -16,10 +16,8 @@ pub const REUSED_ID: &str =
 /// The receipt of an applied decision.
 pub fn of(decision: &Decision, shard: u16, index: u64) -> v1::Receipt {
     let parts = decision.parts.iter();
-    let parts = parts.map(|p| v1::ReceiptPart {
-        journey: p.journey.clone(),
-        ..unnamed_part(decision, p)
-    });
+    let parts =
+        parts.map(|p| v1::ReceiptPart { journey: p.journey.clone(), ..unnamed_part(decision, p) });
     with_parts(decision, shard, index, parts.collect())
 }
 
@@ -51,10 +49,7 @@ fn with_parts(
         source,
         customer: Some(identifier_to(&decision.customer)),
         decision: decision.id.to_string(),
-        position: Some(v1::Position {
-            shard: shard.into(),
-            index,
-        }),
+        position: Some(v1::Position { shard: shard.into(), index }),
         at: decision.at.0,
         occurred: decision.occurred.0,
         // `no_match` can also be true for a known customer, for example if the signal names another instance.
@@ -84,10 +79,7 @@ pub(super) fn records_unchanged(decision: &Decision, input: &Input) -> bool {
     else {
         return false;
     };
-    let exact = || v1::Signal {
-        exact_time: true,
-        ..recorded.clone()
-    };
+    let exact = || v1::Signal { exact_time: true, ..recorded.clone() };
     *recorded == **sent || (sent.exact_time && exact() == **sent)
 }
 
@@ -114,8 +106,6 @@ fn unnamed_part(decision: &Decision, part: &DecisionPart) -> v1::ReceiptPart {
 pub fn duplicate(mut first: v1::Receipt, content_differs: bool) -> v1::Receipt {
     first.duplicate = true;
     first.content_differs = content_differs;
-    first
-        .notes
-        .extend(content_differs.then(|| REUSED_ID.to_owned()));
+    first.notes.extend(content_differs.then(|| REUSED_ID.to_owned()));
     first
 }

@@ -60,10 +60,7 @@ impl<'a> Columns<'a> {
         if !self.reads_signals() {
             return Ok(());
         }
-        let unreadable = |why| Unreadable {
-            what: "the data of a signal",
-            why,
-        };
+        let unreadable = |why| Unreadable { what: "the data of a signal", why };
         self.texts.iter_mut().for_each(String::clear);
         let data = field(signal, 6)?.bytes;
         let read = self.sources.read_fields(data, &mut self.texts);
@@ -73,9 +70,8 @@ impl<'a> Columns<'a> {
             false => field(signal, 3)?.text()?,
         };
         let all = self.condition_types.iter();
-        let mut conditions = all
-            .filter(|(_, types)| types.iter().any(|pattern| fits(pattern, kind)))
-            .peekable();
+        let mut conditions =
+            all.filter(|(_, types)| types.iter().any(|pattern| fits(pattern, kind))).peekable();
         if self.sources.has_expressions() || conditions.peek().is_some() {
             let whole = v1::Signal::decode(signal).map_err(|e| unreadable(e.to_string()))?;
             let whole = signal_from_stored(whole)?;
@@ -103,8 +99,5 @@ pub(super) fn put_stored(to: &mut Vec<u8>, column: usize, value: Value) {
 }
 
 fn invalid(why: String) -> Unreadable {
-    Unreadable {
-        what: "the columns of a report",
-        why,
-    }
+    Unreadable { what: "the columns of a report", why }
 }

@@ -84,18 +84,12 @@ impl Execution {
     /// values, so that an execution that receives many signals stays small.
     fn add_idle(&mut self, time: i64, values: Values<'_>) {
         let is_overwritten = |start: &usize| match Rows(&self.rows[*start..]).next() {
-            Some(Row::Input {
-                time: then,
-                values: mut old,
-            }) => {
+            Some(Row::Input { time: then, values: mut old }) => {
                 then <= time && old.all(|(column, _)| { values }.any(|(other, _)| other == column))
             }
             _ => false,
         };
-        let start = self
-            .idle_input
-            .filter(is_overwritten)
-            .unwrap_or(self.rows.len());
+        let start = self.idle_input.filter(is_overwritten).unwrap_or(self.rows.len());
         self.rows.truncate(start);
         self.idle_input = Some(start);
         Row::Input { time, values }.write(&mut self.rows);
@@ -220,12 +214,7 @@ impl Executions {
     }
 
     fn visit(&mut self, name: u32, time: i64, is_caused: bool) {
-        Row::Visit {
-            name,
-            time,
-            is_caused,
-        }
-        .write(&mut self.moves);
+        Row::Visit { name, time, is_caused }.write(&mut self.moves);
     }
 
     /// Adds the rows for a move, and returns whether a signal triggered it.
@@ -243,11 +232,7 @@ impl Executions {
             Row::Detail { name, time }.write(&mut self.moves);
         }
         let is_timer = matches!(cause, CauseKind::Timer | CauseKind::Deadline);
-        self.visit(
-            names.number(field(event, 2)?.text()?),
-            time,
-            !(has_signal && is_timer),
-        );
+        self.visit(names.number(field(event, 2)?.text()?), time, !(has_signal && is_timer));
         Ok(cause == CauseKind::Signal)
     }
 
@@ -298,22 +283,14 @@ impl Executions {
         };
         let header = Row::Execution {
             journey: names.number(part.journey),
-            id: ExecutionId {
-                customer,
-                slot,
-                run,
-            },
+            id: ExecutionId { customer, slot, run },
             version,
             time: decided.outline.at,
         };
         let mut rows = Vec::with_capacity(128);
         header.write(&mut rows);
         self.indexes.insert((slot, part.run), self.all.len());
-        self.all.push(Execution {
-            rows,
-            idle_input: None,
-            ending: Ending::InProgress,
-        });
+        self.all.push(Execution { rows, idle_input: None, ending: Ending::InProgress });
         Ok(self.all.len() - 1)
     }
 
@@ -347,8 +324,7 @@ impl Executions {
         names: &mut Names,
     ) -> Result<(), Unreadable> {
         if field(event, 4)?.value != 0 {
-            self.splits
-                .push((time, format!("{journey} {}", field(event, 1)?.text()?)));
+            self.splits.push((time, format!("{journey} {}", field(event, 1)?.text()?)));
             let row = Row::Counted {
                 split: names.number(field(event, 1)?.text()?),
                 group: names.number(field(event, 2)?.text()?),
@@ -416,6 +392,5 @@ pub(super) fn kind_of(event: Field<'_>) -> Result<Option<Field<'_>>, Unreadable>
         return Ok(None);
     }
     let mut all = fields(event.bytes);
-    all.find(|field| !matches!(field, Ok(field) if field.number < STARTED))
-        .transpose()
+    all.find(|field| !matches!(field, Ok(field) if field.number < STARTED)).transpose()
 }

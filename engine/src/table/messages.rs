@@ -82,9 +82,9 @@ fn may_have_outcome(decision: &[u8], signal: Option<&[u8]>) -> Result<bool, Unre
     let parts = fields(decision).flatten().filter(|one| one.number == 9);
     for event in parts.flat_map(|part| fields(part.bytes)) {
         let has_outcome = match kind_of(event?)? {
-            Some(what) if what.number == SETTLED => field(field(what.bytes, 3)?.bytes, SKIPPED)?
-                .bytes
-                .is_empty(),
+            Some(what) if what.number == SETTLED => {
+                field(field(what.bytes, 3)?.bytes, SKIPPED)?.bytes.is_empty()
+            }
             Some(what) => matches!(what.number, RETRIED | UNRENDERED),
             None => false,
         };

@@ -38,23 +38,14 @@ pub enum Row<'a> {
     /// The values of attribute and split columns.
     Constants(Values<'a>),
     /// A signal. Signals are in time order. `name` is 0 if the signal's type is unknown.
-    Signal {
-        name: u32,
-        time: i64,
-        values: Values<'a>,
-    },
+    Signal { name: u32, time: i64, values: Values<'a> },
     /// Values of signals that an earlier release left out.
     Omitted { time: i64, values: Values<'a> },
     /// An encoded `v1::MessageEvent`.
     Message(&'a [u8]),
     /// Starts an execution's rows. Version 0 means that a merge moved the execution here, and its
     /// earlier rows are under another record. `time` puts such fragments in order.
-    Execution {
-        journey: u32,
-        id: ExecutionId,
-        version: u32,
-        time: i64,
-    },
+    Execution { journey: u32, id: ExecutionId, version: u32, time: i64 },
     /// The next input of the execution, with its values if it is a signal.
     Input { time: i64, values: Values<'a> },
     /// A signal that waits for a hold to end.
@@ -69,20 +60,11 @@ pub enum Row<'a> {
     /// The input cleared this column's variable.
     Cleared(u32),
     /// The execution entered a stage, or ended. `is_caused` is false if a timer that fired with the input moved it.
-    Visit {
-        name: u32,
-        time: i64,
-        is_caused: bool,
-    },
+    Visit { name: u32, time: i64, is_caused: bool },
     /// An event that does not change the stage, such as a failed action or a reached goal.
     Detail { name: u32, time: i64 },
     /// The experiment of a split counted the customer in this group.
-    Counted {
-        split: u32,
-        group: u32,
-        version: u32,
-        time: i64,
-    },
+    Counted { split: u32, group: u32, version: u32, time: i64 },
     /// A migration renamed the current stage to this name. The visit continues.
     Continued(u32),
     /// A migration from this version mapped one stage to another.
@@ -155,21 +137,13 @@ impl Row<'_> {
             }
             Row::Linked(hash) => put(1, &[], &[hash], &[]),
             Row::Constants(values) => put(2, &[], &[], &[values.0]),
-            Row::Counted {
-                split,
-                group,
-                version,
-                time,
-            } => put(3, &[split, group, version], &[wide(time)], &[]),
+            Row::Counted { split, group, version, time } => {
+                put(3, &[split, group, version], &[wide(time)], &[])
+            }
             Row::Signal { name, time, values } => put(4, &[name], &[wide(time)], &[values.0]),
             Row::Omitted { time, values } => put(5, &[], &[wide(time)], &[values.0]),
             Row::Message(bytes) => put(6, &[], &[], &[bytes]),
-            Row::Execution {
-                journey,
-                id,
-                version,
-                time,
-            } => {
+            Row::Execution { journey, id, version, time } => {
                 let numbers = [journey, version, id.run];
                 put(7, &numbers, &[id.customer, id.slot, wide(time)], &[]);
             }
@@ -177,11 +151,9 @@ impl Row<'_> {
             Row::Waiting { time, values } => put(9, &[], &[wide(time)], &[values.0]),
             Row::Taken { is_refused } => put(10, &[is_refused.into()], &[], &[]),
             Row::Variable(values) => put(11, &[], &[], &[values.0]),
-            Row::Visit {
-                name,
-                time,
-                is_caused,
-            } => put(12, &[name, is_caused.into()], &[wide(time)], &[]),
+            Row::Visit { name, time, is_caused } => {
+                put(12, &[name, is_caused.into()], &[wide(time)], &[])
+            }
             Row::Detail { name, time } => put(13, &[name], &[wide(time)], &[]),
             Row::Continued(name) => put(14, &[name], &[], &[]),
             Row::Repeated(column) => put(16, &[column], &[], &[]),
@@ -218,10 +190,9 @@ impl<'a> Iterator for Rows<'a> {
     #[inline]
     fn next(&mut self) -> Option<Row<'a>> {
         Some(match *self.0.split_off_first()? {
-            0 => Row::Customer {
-                identifier: take_text(&mut self.0)?,
-                name: take_text(&mut self.0)?,
-            },
+            0 => {
+                Row::Customer { identifier: take_text(&mut self.0)?, name: take_text(&mut self.0)? }
+            }
             1 => Row::Linked(take_fixed(&mut self.0)?),
             2 => Row::Constants(self.values()?),
             3 => Row::Counted {
@@ -230,15 +201,8 @@ impl<'a> Iterator for Rows<'a> {
                 version: self.number()?,
                 time: self.time()?,
             },
-            4 => Row::Signal {
-                name: self.number()?,
-                time: self.time()?,
-                values: self.values()?,
-            },
-            5 => Row::Omitted {
-                time: self.time()?,
-                values: self.values()?,
-            },
+            4 => Row::Signal { name: self.number()?, time: self.time()?, values: self.values()? },
+            5 => Row::Omitted { time: self.time()?, values: self.values()? },
             6 => Row::Message(take_bytes(&mut self.0)?),
             7 => Row::Execution {
                 journey: self.number()?,
@@ -250,33 +214,18 @@ impl<'a> Iterator for Rows<'a> {
                 },
                 time: self.time()?,
             },
-            8 => Row::Input {
-                time: self.time()?,
-                values: self.values()?,
-            },
-            9 => Row::Waiting {
-                time: self.time()?,
-                values: self.values()?,
-            },
-            10 => Row::Taken {
-                is_refused: self.number()? != 0,
-            },
+            8 => Row::Input { time: self.time()?, values: self.values()? },
+            9 => Row::Waiting { time: self.time()?, values: self.values()? },
+            10 => Row::Taken { is_refused: self.number()? != 0 },
             11 => Row::Variable(self.values()?),
             12 => Row::Visit {
                 name: self.number()?,
                 is_caused: self.number()? != 0,
                 time: self.time()?,
             },
-            13 => Row::Detail {
-                name: self.number()?,
-                time: self.time()?,
-            },
+            13 => Row::Detail { name: self.number()?, time: self.time()? },
             14 => Row::Continued(self.number()?),
-            15 => Row::Mapped {
-                version: self.number()?,
-                from: self.number()?,
-                to: self.number()?,
-            },
+            15 => Row::Mapped { version: self.number()?, from: self.number()?, to: self.number()? },
             16 => Row::Repeated(self.number()?),
             17 => Row::Cleared(self.number()?),
             _ => return None,

@@ -97,12 +97,7 @@ impl States<'_> {
             true => self.attributes(&customer_from(&mut decode(state)?)?, columns),
             false => self.values.append(&mut attributes),
         }
-        Ok(Some(Record {
-            identifier,
-            name,
-            trace,
-            is_needed: self.finish(start, to),
-        }))
+        Ok(Some(Record { identifier, name, trace, is_needed: self.finish(start, to) }))
     }
 
     fn attributes(&mut self, customer: &Customer, columns: &Columns<'_>) {
@@ -176,8 +171,6 @@ pub(super) fn put_named(
 }
 
 pub(super) fn decode<M: Message + Default>(bytes: &[u8]) -> Result<M, Unreadable> {
-    M::decode(bytes).map_err(|error| Unreadable {
-        what: "a stored message",
-        why: error.to_string(),
-    })
+    M::decode(bytes)
+        .map_err(|error| Unreadable { what: "a stored message", why: error.to_string() })
 }

@@ -37,8 +37,7 @@ impl Interceptor for Refusing {
     fn before_history(&self, _: &[u8]) -> Result<(), String> {
         let number = self.taken.fetch_add(1, Ordering::Relaxed);
         let refused =
-            self.refuse
-                .compare_exchange(number, u64::MAX, Ordering::Relaxed, Ordering::Relaxed);
+            self.refuse.compare_exchange(number, u64::MAX, Ordering::Relaxed, Ordering::Relaxed);
         if refused.is_ok() {
             return Err("the test refuses this piece".to_owned());
         }
@@ -74,29 +73,17 @@ impl Node {
             ..PeerConfig::default()
         };
         let transport = PeerTransport::bind(peers).await.expect("it listens");
-        let host = Host::open_among(config, transport.clone())
-            .await
-            .expect("it opens");
+        let host = Host::open_among(config, transport.clone()).await.expect("it opens");
         let machine = Arc::new(Intercepted {
             inner: place.machine.clone(),
-            interceptor: Refusing {
-                taken: AtomicU64::new(0),
-                refuse: AtomicU64::new(refuse),
-            },
+            interceptor: Refusing { taken: AtomicU64::new(0), refuse: AtomicU64::new(refuse) },
         });
         let opened = match voters {
             Some(voters) => host.open_group(group(), machine.clone(), voters).await,
             None => host.join_group(group(), machine.clone(), 2).await,
         };
         let group = opened.expect("the group opens");
-        Node {
-            id,
-            place,
-            machine,
-            host,
-            transport,
-            group,
-        }
+        Node { id, place, machine, host, transport, group }
     }
 
     fn owns(&self) -> bool {
@@ -106,29 +93,16 @@ impl Node {
     /// Stops the node, and keeps only its disk.
     async fn stop(self) -> TestReplica {
         self.host.close().await;
-        let Node {
-            place,
-            machine,
-            host,
-            group,
-            transport,
-            ..
-        } = self;
+        let Node { place, machine, host, group, transport, .. } = self;
         drop((machine, group, host, transport));
-        until("nothing holds the machine", || {
-            Arc::strong_count(&place.machine) == 1
-        })
-        .await;
+        until("nothing holds the machine", || Arc::strong_count(&place.machine) == 1).await;
         place.reopen()
     }
 
     async fn checkpoint_and_purge(&self) -> Position {
         let made = self.group.checkpoint_now().await.expect("it is answered");
         let at = made.expect("a checkpoint").expect("a position");
-        until("the log is purged", || {
-            self.group.figures().first_index > Some(at.index)
-        })
-        .await;
+        until("the log is purged", || self.group.figures().first_index > Some(at.index)).await;
         at
     }
 }
@@ -143,20 +117,14 @@ fn acquaint(nodes: &[Node]) {
 }
 
 async fn owner(nodes: &[Node]) -> &Node {
-    until("an owner", || {
-        nodes.iter().filter(|n| n.owns()).count() == 1
-    })
-    .await;
+    until("an owner", || nodes.iter().filter(|n| n.owns()).count() == 1).await;
     nodes.iter().find(|n| n.owns()).expect("waited for it")
 }
 
 async fn send(nodes: &[Node], shop: &mut Shop, customers: &[usize], kind: &str) {
     let owner = owner(nodes).await;
     for some in customers.chunks(5) {
-        let decided = some
-            .iter()
-            .map(|n| shop.decide(&owner.place, *n, kind))
-            .collect::<Vec<_>>();
+        let decided = some.iter().map(|n| shop.decide(&owner.place, *n, kind)).collect::<Vec<_>>();
         let leader = match &*owner.group.role().borrow() {
             Role::Owner { term, node, .. } => (*term, *node),
             role => panic!("it does not own the shard any more: {role:?}"),
@@ -221,10 +189,8 @@ async fn a_new_replica_catches_up_despite_an_interrupted_snapshot() {
     leads.change_voters(voters, soon()).await.expect("changed");
     leads.caught_up(3, soon()).await.expect("it keeps up");
     leads.transfer_to(3, soon()).await.expect("transferred");
-    until("the third owns", || {
-        nodes[2].owns() && nodes.iter().filter(|n| n.owns()).count() == 1
-    })
-    .await;
+    until("the third owns", || nodes[2].owns() && nodes.iter().filter(|n| n.owns()).count() == 1)
+        .await;
     let evicted = [6, 7, 8, 9, 16];
     assert!(nodes[2].place.machine.state.lock().evicted >= evicted.len() as u64);
     send(&nodes, &mut shop, &evicted, "shop.opened").await;
@@ -252,10 +218,7 @@ async fn a_new_replica_catches_up_despite_an_interrupted_snapshot() {
         std::fs::remove_dir_all(place.dir.path().join(folder)).expect("removes");
     }
     let leads = owner(&nodes).await.group.clone();
-    leads
-        .change_voters(BTreeSet::from([1, 2]), soon())
-        .await
-        .expect("changed");
+    leads.change_voters(BTreeSet::from([1, 2]), soon()).await.expect("changed");
     owner(&nodes).await.checkpoint_and_purge().await;
     nodes.push(Node::start(4, place, None, u64::MAX).await);
     acquaint(&nodes);

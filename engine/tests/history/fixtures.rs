@@ -41,11 +41,7 @@ pub fn group() -> GroupId {
 }
 
 pub fn keep() -> Keep {
-    Keep {
-        ended: None,
-        window: Span::from_seconds(7 * 86_400),
-        bytes: 8 << 30,
-    }
+    Keep { ended: None, window: Span::from_seconds(7 * 86_400), bytes: 8 << 30 }
 }
 
 /// A replica and its disk.
@@ -106,8 +102,7 @@ impl TestReplica {
     pub fn checkpoint(&self) -> Snapshot {
         let at = position(self.applied());
         let mut cut = self.machine.cut(at, true);
-        cut.before(&encode_cover(&cover(at)))
-            .expect("it is written");
+        cut.before(&encode_cover(&cover(at))).expect("it is written");
         let mut chunks = Vec::new();
         while let Some(chunk) = cut.next_chunk() {
             chunks.push(chunk);
@@ -172,30 +167,18 @@ impl TestReplica {
                     receipts.push(record.index);
                 }
             }
-            timelines.push(
-                records
-                    .into_iter()
-                    .map(|r| (r.index, r.sub, r.bytes))
-                    .collect(),
-            );
+            timelines.push(records.into_iter().map(|r| (r.index, r.sub, r.bytes)).collect());
             customers.push(read::bucket(self, hash).expect("it can be read").0);
         }
         let all = (u64::MAX, u64::MAX, u32::MAX);
         let ended = read::ended(self, (0, 0, 0), all, usize::MAX).expect("they can be read");
         let ended = ended.into_iter().map(|e| (e.key, (*e.execution).clone()));
         let mut unmatched: Vec<stored::UnmatchedSignal> = Vec::new();
-        let waiting = self
-            .machine
-            .state
-            .lock()
-            .waiting
-            .unmatched_before((u64::MAX, 0), usize::MAX);
+        let waiting = self.machine.state.lock().waiting.unmatched_before((u64::MAX, 0), usize::MAX);
         for note in &waiting {
             unmatched.push(stored::UnmatchedSignal::decode(&note.bytes[..]).expect("a signal"));
         }
-        let before = waiting
-            .last()
-            .map_or((applied + 1, 0), |n| (n.index, n.sub));
+        let before = waiting.last().map_or((applied + 1, 0), |n| (n.index, n.sub));
         let read = self.store().unmatched(SHARD, before, |signal| {
             unmatched.push(signal);
             true
@@ -222,12 +205,7 @@ impl TestReplica {
         assert_eq!(mine.counters, theirs.counters);
         assert_eq!(
             (mine.customers, mine.evicted, mine.ignored, mine.catalog),
-            (
-                theirs.customers,
-                theirs.evicted,
-                theirs.ignored,
-                theirs.catalog
-            )
+            (theirs.customers, theirs.evicted, theirs.ignored, theirs.catalog)
         );
     }
 }
@@ -247,31 +225,18 @@ pub struct Everything {
 
 fn open(dir: &TempDir) -> Arc<ShardMachine> {
     let store = Store::open(&dir.path().join("history")).expect("it opens");
-    Arc::new(ShardMachine::new(
-        SHARD,
-        Arc::new(store),
-        keep(),
-        ShardEnv::real(),
-    ))
+    Arc::new(ShardMachine::new(SHARD, Arc::new(store), keep(), ShardEnv::real()))
 }
 
 /// The position of an entry. The leader changes every hundred entries.
 pub fn position(index: u64) -> Position {
-    Position {
-        term: 1 + index / 100,
-        node: 1 + index / 100 % 3,
-        index,
-    }
+    Position { term: 1 + index / 100, node: 1 + index / 100 % 3, index }
 }
 
 pub fn cover(at: Position) -> cluster::Cover {
     cluster::Cover {
         group: group().0,
-        at: Some(cluster::LogPosition {
-            term: at.term,
-            node: at.node,
-            index: at.index,
-        }),
+        at: Some(cluster::LogPosition { term: at.term, node: at.node, index: at.index }),
         ..cluster::Cover::default()
     }
 }
@@ -301,10 +266,7 @@ impl Shop {
     fn data(&mut self) -> Bytes {
         let mut data = Vec::with_capacity(self.padding + 8);
         while data.len() < self.padding {
-            self.noise = self
-                .noise
-                .wrapping_mul(0x5851_f42d_4c95_7f2d)
-                .wrapping_add(1);
+            self.noise = self.noise.wrapping_mul(0x5851_f42d_4c95_7f2d).wrapping_add(1);
             data.extend_from_slice(&self.noise.to_be_bytes());
         }
         data.into()
@@ -317,9 +279,7 @@ impl Shop {
         let (bucket, returned) = read::bucket(on, hash).expect("it can be read");
         let known = customer_of(&bucket, "default", &key);
         self.counter += 1;
-        let at = self
-            .began
-            .plus(Span(i64::try_from(self.counter).expect("few")));
+        let at = self.began.plus(Span(i64::try_from(self.counter).expect("few")));
         let sent = v1::Signal {
             id: format!("signal {}", self.counter),
             source: "shop".to_owned(),
@@ -345,17 +305,12 @@ impl Shop {
         };
         let moment = Moment::of(&signal, at);
         let active = known.and_then(|k| k.executions.first());
-        let runs = known.map_or(0, |k| {
-            k.customer.runs.iter().map(|r| r.run).max().unwrap_or(0)
-        });
+        let runs = known.map_or(0, |k| k.customer.runs.iter().map(|r| r.run).max().unwrap_or(0));
         let customer = known.map_or_else(|| Customer::new(key.clone()), |k| (*k.customer).clone());
         let (run, events) = match (kind, active) {
             ("shop.opened", None) => {
                 let run = runs + 1;
-                (
-                    run,
-                    enter(&self.journey, 1, &customer, &signal, None, run, moment),
-                )
+                (run, enter(&self.journey, 1, &customer, &signal, None, run, moment))
             }
             ("leaves", _) | (_, None) => (runs, Vec::new()),
             (_, Some(e)) => {
@@ -373,12 +328,7 @@ impl Shop {
             fate: None,
         };
         Decision {
-            id: DecisionId {
-                term: 1,
-                node: 1,
-                epoch: 1,
-                counter: self.counter,
-            },
+            id: DecisionId { term: 1, node: 1, epoch: 1, counter: self.counter },
             previous: known.and_then(|k| k.last),
             workspace: "default".to_owned(),
             customer: key,
@@ -388,11 +338,7 @@ impl Shop {
             id_hash: id_hash_of(hash, &cause),
             cause,
             change: Default::default(),
-            parts: if part.events.is_empty() {
-                Vec::new()
-            } else {
-                vec![part]
-            },
+            parts: if part.events.is_empty() { Vec::new() } else { vec![part] },
             catalog: 1,
             content: self.counter,
             time_ahead: false,
@@ -430,20 +376,13 @@ pub fn body_of(mut decisions: Vec<Decision>, (term, node): (u64, u64)) -> Bytes 
 
 impl TestShard {
     pub fn new() -> TestShard {
-        TestShard {
-            shop: Shop::new(),
-            first: TestReplica::new(),
-            log: Vec::new(),
-            next: 3,
-        }
+        TestShard { shop: Shop::new(), first: TestReplica::new(), log: Vec::new(), next: 3 }
     }
 
     /// Sends one signal to each customer, all in one entry.
     pub fn send(&mut self, customers: impl IntoIterator<Item = usize>, kind: &str) {
-        let decisions: Vec<Decision> = customers
-            .into_iter()
-            .map(|n| self.shop.decide(&self.first, n, kind))
-            .collect();
+        let decisions: Vec<Decision> =
+            customers.into_iter().map(|n| self.shop.decide(&self.first, n, kind)).collect();
         let at = position(self.next);
         let body = body_of(decisions, (at.term, at.node));
         self.log.push((self.next, body.clone()));

@@ -17,9 +17,7 @@ fn joined(source: &mut TestShard, joins: &TestReplica) {
         .filter(|n| {
             let state = joins.machine.state.lock();
             matches!(
-                state
-                    .look(TestReplica::hash_of(*n))
-                    .expect("it can be read"),
+                state.look(TestReplica::hash_of(*n)).expect("it can be read"),
                 Lookup::Evicted { .. }
             )
         })
@@ -27,11 +25,7 @@ fn joined(source: &mut TestShard, joins: &TestReplica) {
     assert!(!evicted.is_empty());
     let mine: Vec<_> = evicted
         .iter()
-        .map(|n| {
-            read::bucket(joins, TestReplica::hash_of(*n))
-                .expect("there")
-                .1
-        })
+        .map(|n| read::bucket(joins, TestReplica::hash_of(*n)).expect("there").1)
         .collect();
     assert!(mine.iter().all(Option::is_some));
     source.send(evicted.clone(), "shop.opened");
@@ -43,10 +37,7 @@ fn joined(source: &mut TestShard, joins: &TestReplica) {
     joins.checkpoint();
     source.first.checkpoint();
     assert!(joins.machine.history_upto() > before);
-    assert_eq!(
-        joins.machine.history_upto(),
-        source.first.machine.history_upto()
-    );
+    assert_eq!(joins.machine.history_upto(), source.first.machine.history_upto());
     joins.is_like(&source.first, CUSTOMERS);
     assert!(joins.machine.history_is_whole());
 }
@@ -93,22 +84,13 @@ fn a_lagging_replica_receives_only_what_it_lacks() {
     source.send([7], "shop.closed");
     source.send([7, 3], "leaves");
     let snapshot = source.first.checkpoint();
-    let all: usize = source
-        .first
-        .pieces(None, snapshot.0)
-        .iter()
-        .map(Vec::len)
-        .sum();
+    let all: usize = source.first.pieces(None, snapshot.0).iter().map(Vec::len).sum();
     let bytes = back.take(&source.first, snapshot.0);
     assert!(bytes < all / 2, "{bytes} of {all} bytes");
     back.install(&snapshot).expect("it is installed");
     joined(&mut source, &back);
     // The reloaded customer is no longer in the index.
-    assert!(
-        back.store()
-            .evicted(SHARD, TestReplica::hash_of(6))
-            .is_ok_and(|a| a.is_none())
-    );
+    assert!(back.store().evicted(SHARD, TestReplica::hash_of(6)).is_ok_and(|a| a.is_none()));
 }
 
 #[test]
@@ -141,9 +123,7 @@ fn history_may_be_ahead_of_the_state() {
                 assert_ne!((n, bucket.is_empty()), (8, true));
                 assert_eq!(bucket, read::bucket(&reference, hash).expect("there").0);
             }
-            Err(ReadError::Behind {
-                applied, history, ..
-            }) => {
+            Err(ReadError::Behind { applied, history, .. }) => {
                 assert!([6, 7].contains(&n), "customer {n}");
                 assert_eq!((applied, history), (snapshot.0.index, ahead.0.index));
             }
@@ -201,14 +181,8 @@ fn a_partial_transfer_does_not_affect_catching_up_from_the_log() {
     // The replica catches up from the log instead, with a checkpoint and a restart along the way.
     source.follow(&back, 21);
     back.checkpoint();
-    let late = back
-        .machine
-        .history_taken(snapshot.0)
-        .expect_err("it was interrupted");
-    assert!(
-        late.contains("a checkpoint has since been written"),
-        "{late}"
-    );
+    let late = back.machine.history_taken(snapshot.0).expect_err("it was interrupted");
+    assert!(late.contains("a checkpoint has since been written"), "{late}");
     let refused = back.machine.history_after(None, position(21));
     let why = refused.err().expect("its indexes are ahead");
     assert!(why.contains("the next checkpoint fixes this"), "{why}");
@@ -307,9 +281,7 @@ fn a_snapshot_without_its_history_is_refused_and_changes_nothing() {
     back.checkpoint();
     let before = back.everything(CUSTOMERS);
     let snapshot = source.first.checkpoint();
-    let why = back
-        .install(&snapshot)
-        .expect_err("history does not go so far");
+    let why = back.install(&snapshot).expect_err("history does not go so far");
     assert!(why.contains("it ends at entry 6"), "{why}");
     assert_eq!(before, back.everything(CUSTOMERS));
     assert!(back.machine.history_is_whole());
@@ -340,23 +312,13 @@ fn reads_use_the_old_state_while_a_snapshot_is_installed() {
         assert_eq!((back.applied(), back.machine.hash()), before);
         back.machine.restore_chunk(chunk).expect("a chunk");
     }
-    back.machine
-        .restore_end(Some(snapshot.0))
-        .expect("all is there");
+    back.machine.restore_end(Some(snapshot.0)).expect("all is there");
     assert_ne!(back.machine.hash(), before.1);
-    assert_eq!(
-        back.machine.waiting_bytes(),
-        0,
-        "what waited is in the store"
-    );
+    assert_eq!(back.machine.waiting_bytes(), 0, "what waited is in the store");
     assert!(back.state().lock().dirty.is_empty());
     assert!(catalog.has_changed().expect("the machine lives"));
     // The previous state's scheduler is disconnected.
-    assert!(
-        applied
-            .try_recv()
-            .is_err_and(|e| e == TryRecvError::Disconnected)
-    );
+    assert!(applied.try_recv().is_err_and(|e| e == TryRecvError::Disconnected));
     joined(&mut source, &back);
 }
 
@@ -378,19 +340,14 @@ fn a_forgotten_shard_can_be_joined_again() {
         gone.machine.restore_end(None).expect("nothing to restore");
         for n in 0..CUSTOMERS {
             let hash = TestReplica::hash_of(n);
-            let records = gone
-                .store()
-                .records(SHARD, hash, 0)
-                .expect("they can be read");
+            let records = gone.store().records(SHARD, hash, 0).expect("they can be read");
             assert!(records.is_empty());
             assert_eq!(gone.store().evicted(SHARD, hash), Ok(None));
         }
         let all = (u64::MAX, u64::MAX, u32::MAX);
         let ended = gone.store().ended(SHARD, (0, 0, 0), all, 9, u64::MAX);
         assert!(ended.is_ok_and(|e| e.is_empty()));
-        let unmatched = gone
-            .store()
-            .unmatched(SHARD, (u64::MAX, 0), |signal| panic!("{signal:?}"));
+        let unmatched = gone.store().unmatched(SHARD, (u64::MAX, 0), |signal| panic!("{signal:?}"));
         unmatched.expect("they can be read");
         for (index, id) in source.first.ids() {
             assert_eq!(gone.store().receipt(SHARD, id), Ok(None), "entry {index}");
@@ -410,16 +367,8 @@ fn forgetting_one_shard_leaves_the_others() {
     source.usual();
     source.first.checkpoint();
     let before = source.first.everything(CUSTOMERS);
-    source
-        .first
-        .store()
-        .forget_shard(SHARD + 1)
-        .expect("nothing to forget");
-    source
-        .first
-        .store()
-        .forget_shard(SHARD - 1)
-        .expect("nothing to forget");
+    source.first.store().forget_shard(SHARD + 1).expect("nothing to forget");
+    source.first.store().forget_shard(SHARD - 1).expect("nothing to forget");
     assert_eq!(before, source.first.everything(CUSTOMERS));
 }
 

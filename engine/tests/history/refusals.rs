@@ -36,10 +36,7 @@ fn with(piece: &HistoryPiece, change: impl FnMut(&mut Item)) -> Vec<u8> {
         let item = HistoryItem { item: Some(item) };
         Bytes::from(item.encode_to_vec())
     });
-    sealed(&HistoryPiece {
-        items: items.collect(),
-        ..piece.clone()
-    })
+    sealed(&HistoryPiece { items: items.collect(), ..piece.clone() })
 }
 
 fn customers(piece: &HistoryPiece, mut f: impl FnMut(&mut stored::HistoryCustomer)) -> Vec<u8> {
@@ -66,40 +63,22 @@ fn invalid_history_is_refused_without_effect() {
         ("format 7", vec![7; 100]),
         ("checksum", piece[..piece.len() - 1].to_vec()),
         ("the limit is", vec![1; 2 << 20]),
-        (
-            "shard 4, expected that of shard 3",
-            sealed(&HistoryPiece {
-                shard: 4,
-                ..good.clone()
-            }),
-        ),
+        ("shard 4, expected that of shard 3", sealed(&HistoryPiece { shard: 4, ..good.clone() })),
         (
             "piece 5 of history, expected piece 0",
-            sealed(&HistoryPiece {
-                number: 5,
-                ..good.clone()
-            }),
+            sealed(&HistoryPiece { number: 5, ..good.clone() }),
         ),
         (
             "after entry 2, expected it to start after 0",
-            sealed(&HistoryPiece {
-                after: 2,
-                ..good.clone()
-            }),
+            sealed(&HistoryPiece { after: 2, ..good.clone() }),
         ),
         (
             "expected an entry after 0 and up to 5",
-            sealed(&HistoryPiece {
-                up_to: 5,
-                ..good.clone()
-            }),
+            sealed(&HistoryPiece { up_to: 5, ..good.clone() }),
         ),
         (
             "cannot be decoded",
-            sealed(&HistoryPiece {
-                items: vec![garbage.clone()],
-                ..good.clone()
-            }),
+            sealed(&HistoryPiece { items: vec![garbage.clone()], ..good.clone() }),
         ),
         (
             "follows the mark",
@@ -111,16 +90,11 @@ fn invalid_history_is_refused_without_effect() {
         (
             "a decision",
             customers(&good, |c| {
-                c.records
-                    .iter_mut()
-                    .for_each(|r| r.decision = garbage.clone());
+                c.records.iter_mut().for_each(|r| r.decision = garbage.clone());
             }),
         ),
         ("is of customers", customers(&good, |c| c.hash ^= 1)),
-        (
-            "found the execution",
-            customers(&good, |c| c.ended.iter_mut().for_each(|e| e.run += 1)),
-        ),
+        ("found the execution", customers(&good, |c| c.ended.iter_mut().for_each(|e| e.run += 1))),
         (
             "an ended execution in history cannot be decoded",
             customers(&good, |c| {
@@ -178,16 +152,10 @@ fn invalid_history_is_refused_without_effect() {
     ];
     let place = TestReplica::new();
     for (words, bad) in cases {
-        let why = place
-            .machine
-            .take_history(&bad)
-            .expect_err(&format!("refused: {words}"));
+        let why = place.machine.take_history(&bad).expect_err(&format!("refused: {words}"));
         assert!(why.contains(words), "{words:?} is not in: {why}");
         assert!(!why.contains('\n') && !why.ends_with('.'), "{why}");
-        let why = place
-            .machine
-            .history_taken(snapshot.0)
-            .expect_err("nothing counts");
+        let why = place.machine.history_taken(snapshot.0).expect_err("nothing counts");
         assert!(why.contains("a piece was refused"), "{why}");
         assert_eq!(place.machine.history_upto(), None);
         let read = place.store().each_record(SHARD, |_, r| panic!("{r:?}"));
@@ -245,10 +213,7 @@ fn a_replica_refuses_to_send_history_that_it_lacks() {
     let none = source.first.machine.history_after(None, position(3));
     assert!(none.is_err_and(|why| why.contains("there is no history of shard 3")));
     let at = source.first.checkpoint().0;
-    let further = source
-        .first
-        .machine
-        .history_after(None, position(at.index + 3));
+    let further = source.first.machine.history_after(None, position(at.index + 3));
     assert!(further.is_err_and(|why| why.contains("history of shard 3 ends at entry")));
     // An up-to-date replica receives only the final item, which holds the log position.
     let pieces = source.first.pieces(Some(at), at);
@@ -273,20 +238,11 @@ fn expired_receipts_are_not_stored() {
         });
         place.machine.take_history(&piece).expect("it is taken");
         place.machine.history_taken(snapshot.0).expect("all of it");
-        let found = place
-            .store()
-            .receipt(SHARD, ids[0].1)
-            .expect("it can be read");
+        let found = place.store().receipt(SHARD, ids[0].1).expect("it can be read");
         assert_eq!(found.map(|(index, _)| index), kept.then_some(ids[0].0));
         let now = sojourn_engine::clock::wall();
-        place
-            .store()
-            .expire(SHARD, now, keep())
-            .expect("it expires");
-        let found = place
-            .store()
-            .receipt(SHARD, ids[0].1)
-            .expect("it can be read");
+        place.store().expire(SHARD, now, keep()).expect("it expires");
+        let found = place.store().receipt(SHARD, ids[0].1).expect("it can be read");
         assert_eq!(found.is_some(), kept);
     }
 }
@@ -313,11 +269,7 @@ fn a_transfer_is_a_snapshot_from_its_start() {
     source.send((0..30).filter(|n| n % 10 == 4), "leaves");
     source.first.checkpoint();
     let later = sojourn_engine::clock::wall().plus(Span::from_seconds(10 * 86_400));
-    source
-        .first
-        .store()
-        .expire(SHARD, later, keep())
-        .expect("they expire");
+    source.first.store().expire(SHARD, later, keep()).expect("they expire");
     let id = source.first.ids()[0];
     assert_eq!(source.first.store().receipt(SHARD, id.1), Ok(None));
     while let Some(piece) = given.next_piece().expect("it can be read") {

@@ -23,10 +23,7 @@ pub fn send(engine: &mut Engine, name: &str) {
     let broadcast = stored::CatalogBroadcast {
         workspace: WORKSPACE.to_owned(),
         name: name.to_owned(),
-        content: Some(BroadcastContent {
-            audience: "readers".to_owned(),
-            ..Default::default()
-        }),
+        content: Some(BroadcastContent { audience: "readers".to_owned(), ..Default::default() }),
         rate: 1_000,
         starts_at: now.0,
         journey_text: journey_text(name, "readers", "news", "", false),
@@ -39,10 +36,7 @@ pub fn send(engine: &mut Engine, name: &str) {
     engine.change_catalog(|catalog| catalog.change_broadcast(change.clone()));
 
     let batch = change.batch.as_mut().unwrap();
-    let list = stored::MakeBatchList {
-        attempt: 1,
-        ..Default::default()
-    };
+    let list = stored::MakeBatchList { attempt: 1, ..Default::default() };
     let request = stored::BatchRequest {
         shard: 0,
         batch: batch.number,
@@ -74,10 +68,7 @@ pub fn send(engine: &mut Engine, name: &str) {
         engine.submit(&record.customer.key, sent);
     }
 
-    let (batch, broadcast) = (
-        change.batch.as_mut().unwrap(),
-        change.broadcast.as_mut().unwrap(),
-    );
+    let (batch, broadcast) = (change.batch.as_mut().unwrap(), change.broadcast.as_mut().unwrap());
     batch.set_state(BatchState::Completed);
     batch.counts = Some(Default::default());
     broadcast.set_state(BroadcastState::Sent);
@@ -108,9 +99,7 @@ fn two_years_of_weekly_broadcasts_add_at_most_500_bytes_to_a_record() {
 
     let (stored, timelines) = (unpack(&packed).unwrap(), engine.timelines());
     for week in 1..104 {
-        let id = stored[0]
-            .customer
-            .archived(week, &journey_name(&name(week)));
+        let id = stored[0].customer.archived(week, &journey_name(&name(week)));
         assert!(timelines.contains_key(&id.unwrap().to_string()), "{week}");
     }
 }

@@ -74,25 +74,17 @@ impl Engine {
         let surroundings = Arc::new(Surroundings::default());
         let (host, shard) = runtime.block_on(async {
             sojourn_cluster::runtime::tick_from(Instant::now());
-            let executor = Executor::Tasks {
-                write_takes: Arc::new(Duration::default),
-            };
+            let executor = Executor::Tasks { write_takes: Arc::new(Duration::default) };
             let disks = Env {
                 log: Arc::new(SimLog::default()),
                 checkpoints: Arc::new(SimCheckpoints::default()),
                 executor: executor.clone(),
             };
-            let config = HostConfig {
-                node: 1,
-                ..HostConfig::default()
-            };
+            let config = HostConfig { node: 1, ..HostConfig::default() };
             let host = Host::open_with(config, disks).await.expect("a host");
             let history = Arc::new(Store::in_memory(Arc::default()).expect("a history"));
-            let keep = Keep {
-                ended: None,
-                window: Span::from_seconds(3_650 * 86_400),
-                bytes: u64::MAX,
-            };
+            let keep =
+                Keep { ended: None, window: Span::from_seconds(3_650 * 86_400), bytes: u64::MAX };
             let now = clock.clone();
             let clock = Clock::Given(Arc::new(move || (Time(now.load(Relaxed)), true)));
             let env = ShardEnv { clock, executor };
@@ -138,10 +130,7 @@ impl Engine {
     /// does not apply, such as a command without an execution, is skipped.
     pub fn perform(&mut self, step: &Step) -> Option<Reply> {
         let (at, identity) = (self.now().0, script::identity());
-        let by = By {
-            actor: "simulation".to_owned(),
-            reason: String::new(),
-        };
+        let by = By { actor: "simulation".to_owned(), reason: String::new() };
         let id = self.applied().to_string();
         match step {
             Step::Advance(to) => self.advance(*to),
@@ -169,16 +158,9 @@ impl Engine {
             }),
             Step::Send(signal) => return Some(self.send(signal, None)),
             Step::EndHistory { wake } => {
-                let end = if *wake {
-                    v1::History::Wake
-                } else {
-                    v1::History::End
-                };
+                let end = if *wake { v1::History::Wake } else { v1::History::End };
                 for record in self.records().iter().filter(|r| r.pointer().is_none()) {
-                    self.send(
-                        &script::signal("end", "x.end", &record.customer.key),
-                        Some(end),
-                    );
+                    self.send(&script::signal("end", "x.end", &record.customer.key), Some(end));
                 }
             }
             Step::Command(who, operation) => {
@@ -225,14 +207,10 @@ impl Engine {
     pub fn change_catalog(&mut self, edit: impl FnOnce(&mut CatalogState)) {
         self.catalog.position += 1;
         edit(&mut self.catalog);
-        self.views
-            .send_modify(|view| *view = Arc::new(View::build(&self.catalog, view)));
+        self.views.send_modify(|view| *view = Arc::new(View::build(&self.catalog, view)));
         let position = self.catalog.position;
-        let problem = self.run(async {
-            self.shard
-                .await_catalog(position, Instant::now() + DEADLINE)
-                .await
-        });
+        let problem =
+            self.run(async { self.shard.await_catalog(position, Instant::now() + DEADLINE).await });
         assert_eq!(problem, None);
     }
 

@@ -59,9 +59,7 @@ fn a_partial_record_lacks_only_what_its_detail_leaves_out() {
             }
 
             let mut plan = profile.clone();
-            Arc::make_mut(&mut plan.customer)
-                .attributes
-                .retain(|name, _| name == "plan");
+            Arc::make_mut(&mut plan.customer).attributes.retain(|name, _| name == "plan");
 
             for (detail, expected) in [
                 (Detail::Verdict(&everything), activity),

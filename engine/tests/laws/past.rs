@@ -28,11 +28,7 @@ fn customer(number: usize) -> Identifier {
 /// A journey that waits for three days without a login. `customer.known` is always true; it serves
 /// to make a filter that the activity summary cannot evaluate.
 fn journey(random: &mut Random, entry: &str, has_instances: bool) -> Step {
-    let key = if has_instances {
-        "instance_key: signal.data.cart"
-    } else {
-        ""
-    };
+    let key = if has_instances { "instance_key: signal.data.cart" } else { "" };
     let filter = match random.below(4) {
         0 => String::new(),
         1 => format!(", where: {IS_LARGE} && customer.known"),
@@ -53,10 +49,7 @@ pub fn definitions(random: &mut Random, entry: &str) -> Vec<Step> {
     let mut steps = vec![journey(random, entry, has_instances)];
     for (name, depth) in [("first", 0), ("second", 1), ("third", 2)] {
         let when = Condition::generate(random, depth);
-        steps.push(Step::SaveAudience(
-            name,
-            format!("audience: {name}\nwhen: \"{when}\""),
-        ));
+        steps.push(Step::SaveAudience(name, format!("audience: {name}\nwhen: \"{when}\"")));
     }
     steps
 }
@@ -67,22 +60,14 @@ pub fn definitions(random: &mut Random, entry: &str) -> Vec<Step> {
 pub fn events(random: &mut Random, punctual: bool) -> Vec<Step> {
     let (mut steps, mut now) = (Vec::new(), script::start());
     for number in 0..8 + random.below(16) {
-        now = now.plus(Span::from_seconds(
-            1 + random.pick(&[0, 0, 60, HOUR, DAY, 2 * DAY]),
-        ));
+        now = now.plus(Span::from_seconds(1 + random.pick(&[0, 0, 60, HOUR, DAY, 2 * DAY])));
         let pair = random.some(&[0, 1, 2], 2);
         let (from, into) = (customer(pair[0]), customer(pair[1]));
         let mut signal = script::signal(&number.to_string(), random.pick(&KINDS), &from);
-        let age = if punctual {
-            0
-        } else {
-            random.pick(&[0, 0, 0, HOUR, 2 * DAY, 9 * DAY])
-        };
+        let age = if punctual { 0 } else { random.pick(&[0, 0, 0, HOUR, 2 * DAY, 9 * DAY]) };
         signal.time = Some(now.plus(Span::from_seconds(-age)));
         signal.history = !punctual && random.one_in(3);
-        signal
-            .identifiers
-            .extend(random.one_in(12).then(|| into.clone()));
+        signal.identifiers.extend(random.one_in(12).then(|| into.clone()));
         signal.data = object(json!({
             "total": random.pick(&[10, 60, 100]),
             "cart": random.pick(&[Some("a"), Some("a"), Some("b"), None]),
@@ -113,22 +98,15 @@ pub fn perform(engine: &mut Engine, step: &Step) {
 /// Runs the steps on a new engine, and returns the customer of each identifier.
 fn outcome<'a>(steps: impl IntoIterator<Item = &'a Step>) -> Vec<CustomerState> {
     let mut engine = Engine::start();
-    steps
-        .into_iter()
-        .for_each(|step| perform(&mut engine, step));
-    (0..3)
-        .filter_map(|n| engine.customer(&customer(n)))
-        .collect()
+    steps.into_iter().for_each(|step| perform(&mut engine, step));
+    (0..3).filter_map(|n| engine.customer(&customer(n))).collect()
 }
 
 /// A customer's attributes and memberships, and when those will change.
 fn profile(record: &CustomerState) -> String {
     let entries = record.customer.audiences.entries().iter();
     let entries = Vec::from_iter(entries.map(|entry| (entry.key, entry.member, entry.next)));
-    format!(
-        "{}: {:?} {entries:?}",
-        record.customer.key, record.customer.attributes
-    )
+    format!("{}: {:?} {entries:?}", record.customer.key, record.customer.attributes)
 }
 
 /// The stages and due times of a customer's executions.
@@ -210,16 +188,11 @@ fn ask_before_and_after(setup: &[Step], generate: impl Fn(&mut Random) -> Vec<St
                 .chain(order.into_iter().flatten().copied())
                 .for_each(|step| perform(&mut engine, step));
             let mut records = engine.records();
-            signups
-                .iter()
-                .chain([&END])
-                .for_each(|step| perform(&mut engine, step));
+            signups.iter().chain([&END]).for_each(|step| perform(&mut engine, step));
             records.extend(engine.records());
             records
         });
-        same([&before, &after], |record| {
-            profile(record) + &periods(record)
-        })
+        same([&before, &after], |record| profile(record) + &periods(record))
     });
 }
 
@@ -233,39 +206,24 @@ fn live_imported_and_late_signals_give_the_same_results() {
             _ => None,
         }));
         let wait = |signal: &&Signal| Step::Advance(signal.time.expect("a time"));
-        let send = |signal: &Signal, history| {
-            Step::Send(Signal {
-                history,
-                ..signal.clone()
-            })
-        };
+        let send = |signal: &Signal, history| Step::Send(Signal { history, ..signal.clone() });
         let run = |route: Vec<Step>| outcome(steps.iter().filter(is_definition).chain(&route));
         let afterwards = || signals.last().map(wait).into_iter();
 
-        let live = run(signals
-            .iter()
-            .flat_map(|s| [wait(s), send(s, false)])
-            .collect());
+        let live = run(signals.iter().flat_map(|s| [wait(s), send(s, false)]).collect());
         // Import the signals as history, and every third one a second time.
         let rows = signals.iter().chain(signals.iter().step_by(3));
-        let imported = run(afterwards()
-            .chain(rows.map(|s| send(s, true)))
-            .chain([END])
-            .collect());
+        let imported = run(afterwards().chain(rows.map(|s| send(s, true))).chain([END]).collect());
         // Send the signals late and shuffled, as a backlog of webhooks would arrive.
         let shuffled = Random(signals.len() as u64).some(&signals, signals.len());
-        let late = run(afterwards()
-            .chain(shuffled.iter().map(|s| send(s, false)))
-            .collect());
+        let late = run(afterwards().chain(shuffled.iter().map(|s| send(s, false))).collect());
         same([&live, &imported], profile)?;
         same([&live, &late], profile)?;
         // Compare executions only for unmerged customers. A merge during an import may keep a
         // different execution, because overdue timers have not fired yet.
-        same([&live, &imported], |record| {
-            match record.customer.links.linked.is_empty() {
-                true => periods(record),
-                false => String::new(),
-            }
+        same([&live, &imported], |record| match record.customer.links.linked.is_empty() {
+            true => periods(record),
+            false => String::new(),
         })
     });
 }
@@ -290,10 +248,7 @@ fn interrupted(random: &mut Random) -> Vec<Step> {
     steps.extend((0..3).map(|who| command(who, migrate.clone())));
     steps.extend(rest);
     steps.extend((0..3).map(|who| command(who, CommandKind::Resume)));
-    steps.extend([
-        END,
-        Step::Advance(script::start().plus(Span::from_seconds(60 * DAY))),
-    ]);
+    steps.extend([END, Step::Advance(script::start().plus(Span::from_seconds(60 * DAY)))]);
     steps
 }
 
@@ -320,13 +275,9 @@ fn idle_never_fires_for_an_active_customer() {
             perform(&mut engine, step);
             let decisions = engine.decisions().split_off(checked);
             checked += decisions.len();
-            let parts = decisions
-                .iter()
-                .flat_map(|d| d.parts.iter().map(move |part| (d, part)));
+            let parts = decisions.iter().flat_map(|d| d.parts.iter().map(move |part| (d, part)));
             for (decision, part) in parts {
-                let version = versions
-                    .entry(decision.execution_id(part).to_string())
-                    .or_insert(0);
+                let version = versions.entry(decision.execution_id(part).to_string()).or_insert(0);
                 for event in &part.events {
                     match &event.what {
                         EventKind::Started { version: first, .. } => *version = *first,
@@ -356,10 +307,7 @@ fn idle_never_fires_for_an_active_customer() {
         }
         Ok(())
     });
-    assert!(
-        fired >= crate::seeds().count() / 2,
-        "`idle` fired only {fired} times"
-    );
+    assert!(fired >= crate::seeds().count() / 2, "`idle` fired only {fired} times");
 }
 
 fn last_active(

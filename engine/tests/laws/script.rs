@@ -100,10 +100,7 @@ pub fn start() -> Time {
 }
 
 pub fn identity() -> Settings {
-    Settings {
-        names: IDENTIFIERS.map(str::to_owned).into(),
-        ..Settings::default()
-    }
+    Settings { names: IDENTIFIERS.map(str::to_owned).into(), ..Settings::default() }
 }
 
 /// A live signal without a time or values.
@@ -151,11 +148,8 @@ pub fn journeys(random: &mut Random) -> Vec<Step> {
         let who = random.pick(&["a", "b"]);
         scenario.insert(random, 0, who, what);
     }
-    let disguise = Disguise {
-        renamed: random.one_in(2),
-        padded: random.one_in(2),
-        ..Disguise::default()
-    };
+    let disguise =
+        Disguise { renamed: random.one_in(2), padded: random.one_in(2), ..Disguise::default() };
     // Give version 2 different signal patterns, so that the migration has to read earlier signals.
     let mut next = scenario.journey.clone();
     let ways = next.stages.iter_mut().flat_map(|stage| &mut stage.ways);
@@ -246,11 +240,7 @@ pub fn audiences(random: &mut Random) -> Vec<Step> {
     let capped = "entry: [{ joins: paying, per_day: 1, at_most: 2 }]";
     script.push(journey("paying", capped, ""));
     let mut later = vec![
-        journey(
-            "renewal",
-            "entry: [{ date: customer.renews, every: month, per_day: 99 }]",
-            "",
-        ),
+        journey("renewal", "entry: [{ date: customer.renews, every: month, per_day: 99 }]", ""),
         journey(
             "order",
             "instance_key: signal.data.total\nentry: [{ on: shop.order, at_most: 5 }]",
@@ -263,11 +253,8 @@ pub fn audiences(random: &mut Random) -> Vec<Step> {
         let after = |seconds| now.plus(Span::from_seconds(seconds));
         script.push(match step {
             steps::Step::Send(sent) => {
-                let mut signal = signal(
-                    &sent.number.to_string(),
-                    sent.kind,
-                    &customer(sent.customer),
-                );
+                let mut signal =
+                    signal(&sent.number.to_string(), sent.kind, &customer(sent.customer));
                 signal.identifiers.extend(sent.links.map(customer));
                 (signal.time, signal.history) = (Some(after(-sent.age)), sent.history);
                 signal.data = object(json!({ "total": sent.total }));
@@ -287,10 +274,9 @@ pub fn audiences(random: &mut Random) -> Vec<Step> {
                 let text = format!("audience: {name}\nwhen: \"{condition}\"\nsettle: {settle}s");
                 Step::SaveAudience(name, text)
             }
-            steps::Step::Merge(from, into) => Step::Merge {
-                from: customer(from),
-                into: customer(into),
-            },
+            steps::Step::Merge(from, into) => {
+                Step::Merge { from: customer(from), into: customer(into) }
+            }
             steps::Step::Sweep => continue,
         });
         if matches!(script.last(), Some(Step::Send(sent)) if sent.identifiers.len() > 1) {

@@ -21,23 +21,13 @@ use std::fmt::Debug;
 
 #[test]
 fn the_engine_and_the_simulator_agree_on_journeys() {
-    let expected = [
-        "duplicate",
-        "TimerFired",
-        "SignalTaken",
-        "Inherited",
-        "Migrated",
-        "Settled",
-    ];
+    let expected = ["duplicate", "TimerFired", "SignalTaken", "Inherited", "Migrated", "Settled"];
     check_agreement(script::journeys, &expected);
 }
 
 #[test]
 fn the_engine_and_the_simulator_agree_on_audiences() {
-    check_agreement(
-        script::audiences,
-        &["duplicate", "notice", "refused", "TimerFired"],
-    );
+    check_agreement(script::audiences, &["duplicate", "notice", "refused", "TimerFired"]);
 }
 
 /// The engine has a fast path that skips the definitions of simple journeys. The simulator does
@@ -69,10 +59,7 @@ fn the_shortcut_for_plain_journeys_changes_no_receipt_or_event() {
     ];
     let mut seen = BTreeSet::new();
     assert_eq!(agree(&steps, &mut seen), Ok(()));
-    assert!(
-        seen.contains("unmatched") && seen.contains("ended"),
-        "{seen:?}"
-    );
+    assert!(seen.contains("unmatched") && seen.contains("ended"), "{seen:?}");
 
     let mut engine = Engine::start();
     engine.perform(&steps[0]);
@@ -98,9 +85,7 @@ fn same<T: PartialEq + Debug>(
 ) -> Result<(), String> {
     match simulator == engine {
         true => Ok(()),
-        false => Err(format!(
-            "{what}\nsimulator: {simulator:?}\n   engine: {engine:?}"
-        )),
+        false => Err(format!("{what}\nsimulator: {simulator:?}\n   engine: {engine:?}")),
     }
 }
 
@@ -113,31 +98,13 @@ struct Log {
 }
 
 impl Log {
-    fn add(
-        &mut self,
-        Happened {
-            key,
-            before,
-            event,
-            input,
-        }: Happened<'_>,
-    ) {
+    fn add(&mut self, Happened { key, before, event, input }: Happened<'_>) {
         let id = before.map_or_else(|| key.id(WORKSPACE), |state| state.id(WORKSPACE));
         let timeline = self.timelines.entry(id.to_string()).or_default();
         timeline.push(event.clone());
-        if let decide::Input::ActionResult {
-            action,
-            attempt,
-            result,
-        } = input.clone()
-        {
+        if let decide::Input::ActionResult { action, attempt, result } = input.clone() {
             let execution = ExecutionKey::new(key.journey.clone(), key.instance.clone(), key.run);
-            let input = Input::ActionResult {
-                execution,
-                action,
-                attempt,
-                result,
-            };
+            let input = Input::ActionResult { execution, action, attempt, result };
             self.results.push((event.at, key.customer.clone(), input));
         }
     }
@@ -170,11 +137,7 @@ fn agree(steps: &[Step], seen: &mut BTreeSet<String>) -> Result<(), String> {
     seen.extend(simulation.notices().first().map(|_| "notice".to_owned()));
 
     let (simulated, real) = (log.take().timelines, engine.timelines());
-    same(
-        "executions",
-        Vec::from_iter(simulated.keys()),
-        Vec::from_iter(real.keys()),
-    )?;
+    same("executions", Vec::from_iter(simulated.keys()), Vec::from_iter(real.keys()))?;
     for ((id, simulated), real) in simulated.iter().zip(real.values()) {
         for index in 0..simulated.len().max(real.len()) {
             same(id, simulated.get(index), real.get(index))?;
@@ -195,11 +158,7 @@ fn agree(steps: &[Step], seen: &mut BTreeSet<String>) -> Result<(), String> {
             )
         };
         let key = &record.customer.key;
-        same(
-            key,
-            simulation.customer(key).map(summary),
-            Some(summary(&record.customer)),
-        )?;
+        same(key, simulation.customer(key).map(summary), Some(summary(&record.customer)))?;
     }
     Ok(())
 }
@@ -242,10 +201,8 @@ fn perform(
                     Some(fate_to(p.fate.clone())),
                 )
             });
-            let real = receipt
-                .parts
-                .into_iter()
-                .map(|p| (p.journey, p.instance, p.run > 0, p.fate));
+            let real =
+                receipt.parts.into_iter().map(|p| (p.journey, p.instance, p.run > 0, p.fate));
             same(
                 step,
                 (outcome.duplicate, Vec::from_iter(simulated)),
@@ -254,9 +211,7 @@ fn perform(
         }
         Step::EndHistory { wake } => _ = simulation.end_history(*wake),
         Step::Command(who, operation) => {
-            let key = simulation
-                .key_for(std::slice::from_ref(who))?
-                .expect("a key");
+            let key = simulation.key_for(std::slice::from_ref(who))?.expect("a key");
             let found = operation.command(simulation.executions_of(&key), engine.now());
             let found = found.map(|(state, command)| (Key::of(state), command));
             let simulated = found.map(|(key, command)| simulation.command(&key, &command));
@@ -266,9 +221,11 @@ fn perform(
                 Some(Reply::Refused(text)) => Some(Err(decide::Refusal { text })),
                 // Shrinking a script can remove the step that publishes a migration's target
                 // version.
-                Some(Reply::Overloaded {
-                    cause: "catalog", ..
-                }) if matches!(simulated, Some(Err(_))) => return Ok(()),
+                Some(Reply::Overloaded { cause: "catalog", .. })
+                    if matches!(simulated, Some(Err(_))) =>
+                {
+                    return Ok(());
+                }
                 Some(other) => return Err(format!("{step} got {other:?}")),
             };
             same(step, simulated, real)?;

@@ -31,10 +31,7 @@ pub struct Loopback(pub OnceLock<Weak<Shard>>);
 
 impl Loopback {
     fn shard(&self) -> Arc<Shard> {
-        self.0
-            .get()
-            .and_then(Weak::upgrade)
-            .expect("the shard runs")
+        self.0.get().and_then(Weak::upgrade).expect("the shard runs")
     }
 
     /// A record's decisions, decoded from history.
@@ -48,10 +45,7 @@ impl Loopback {
 impl Records for Loopback {
     fn ask(&self, record: CustomerKey, input: Arc<Input>, _: Instant) -> BoxFuture<'_, Reply> {
         let (sender, reply) = oneshot::channel();
-        let taken = self
-            .shard()
-            .customers
-            .submit(record, input, Responder::once(sender));
+        let taken = self.shard().customers.submit(record, input, Responder::once(sender));
         if let Err(undelivered) = taken {
             undelivered.responder.give(undelivered.reply);
         }
@@ -82,10 +76,7 @@ impl Records for Loopback {
                 Some(entry)
             };
             let entries = self.decisions(record.hash).into_iter().filter_map(entry);
-            Some(v1::TimelineResponse {
-                entries: entries.collect(),
-                ..Default::default()
-            })
+            Some(v1::TimelineResponse { entries: entries.collect(), ..Default::default() })
         })
     }
 }

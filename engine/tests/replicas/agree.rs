@@ -60,11 +60,7 @@ fn a_decision_on_another_state_is_ignored_by_all_and_changes_nothing() {
     }
     assert_eq!(state.ignored, 3);
     assert_eq!(state.counters, counters);
-    assert_eq!(
-        state.waiting.bytes(),
-        waiting,
-        "no history of what did not happen"
-    );
+    assert_eq!(state.waiting.bytes(), waiting, "no history of what did not happen");
     let key = &owner.customer.key;
     let hash = customer_hash("default", key);
     let customer = state
@@ -77,10 +73,7 @@ fn a_decision_on_another_state_is_ignored_by_all_and_changes_nothing() {
     let mut stranger = Owner::new(2);
     stranger.decide(WAY[0]);
     let orphan = stranger.decide(WAY[1]);
-    assert_eq!(
-        take(&mut state, 7, &orphan, &orphan.encode()),
-        Verdict::Ignored
-    );
+    assert_eq!(take(&mut state, 7, &orphan, &orphan.encode()), Verdict::Ignored);
     assert_eq!((state.customers, state.buckets.len()), (1, 1));
 }
 
@@ -98,50 +91,30 @@ fn an_evicted_customer_is_reloaded_only_with_the_same_state() {
     let mut owner = Owner::new(1);
     both.take(&owner.decide(WAY[0]));
     // A customer with an active execution is never evicted.
-    assert_eq!(
-        both.take(&owner.leave()),
-        Verdict::Applied { index: 2, sub: 0 }
-    );
+    assert_eq!(both.take(&owner.leave()), Verdict::Applied { index: 2, sub: 0 });
     assert_eq!(both.owner.evicted, 0);
     both.take(&owner.decide("bank.A_DECLINED"));
     let early = packed(&both.owner, owner.hash());
     both.take(&owner.decide(WAY[1]));
-    assert_eq!(
-        both.take(&owner.leave()),
-        Verdict::Applied { index: 5, sub: 0 }
-    );
+    assert_eq!(both.take(&owner.leave()), Verdict::Applied { index: 5, sub: 0 });
     assert_eq!(both.owner.evicted, 1);
-    assert!(matches!(
-        both.owner.buckets.get(&owner.hash()),
-        Some(Slot::Evicted(..))
-    ));
+    assert!(matches!(both.owner.buckets.get(&owner.hash()), Some(Slot::Evicted(..))));
     let left = both.owner.waiting.evicted_of(owner.hash());
     let left = left.expect("history has them");
 
     let last = owner.last;
     let back = owner.decide(WAY[3]);
     for returned in [None, Some(early)] {
-        let wrong = Decision {
-            returned,
-            ..back.clone()
-        };
+        let wrong = Decision { returned, ..back.clone() };
         assert_eq!(both.take(&wrong), Verdict::Ignored);
     }
     assert_eq!(both.owner.evicted, 1);
-    let right = Decision {
-        returned: Some(Bytes::copy_from_slice(&left)),
-        ..back
-    };
+    let right = Decision { returned: Some(Bytes::copy_from_slice(&left)), ..back };
     assert_eq!(right.previous, last);
     assert_eq!(both.take(&right), Verdict::Applied { index: 8, sub: 0 });
-    assert_eq!(
-        (both.owner.evicted, both.owner.customers, both.owner.ignored),
-        (0, 1, 2)
-    );
+    assert_eq!((both.owner.evicted, both.owner.customers, both.owner.ignored), (0, 1, 2));
     assert!(both.owner.waiting.evicted_of(owner.hash()).is_none());
-    let customer = both
-        .owner
-        .customer(owner.hash(), "default", &owner.customer.key);
+    let customer = both.owner.customer(owner.hash(), "default", &owner.customer.key);
     let customer = customer.expect("it can be read").expect("they are back");
     assert_eq!((customer.last, customer.recent.len()), (Some(right.id), 4));
     assert_eq!(customer.customer.runs.len(), 1);
@@ -152,10 +125,7 @@ fn an_evicted_customer_is_reloaded_only_with_the_same_state() {
 #[test]
 fn replaying_the_log_does_not_duplicate_stored_history() {
     let mut owner = Owner::new(1);
-    let mut state = ShardState {
-        history_up_to: 2,
-        ..ShardState::default()
-    };
+    let mut state = ShardState { history_up_to: 2, ..ShardState::default() };
     for (index, waits) in [(1, false), (2, false), (3, true)] {
         let decision = owner.decide(WAY[index as usize - 1]);
         take(&mut state, index, &decision, &decision.encode());

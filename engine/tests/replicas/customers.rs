@@ -18,24 +18,14 @@ use std::sync::Arc;
 type Which = (&'static str, Option<&'static str>, u32);
 
 /// One execution, and three that each differ from it in one field.
-const FOUR: [Which; 4] = [
-    ("loan", None, 1),
-    ("loan", None, 2),
-    ("loan", Some("a"), 1),
-    ("other", None, 1),
-];
+const FOUR: [Which; 4] =
+    [("loan", None, 1), ("loan", None, 2), ("loan", Some("a"), 1), ("other", None, 1)];
 
 /// Builds a decision part from `events`, rewritten to belong to the given execution.
 fn part_of(events: &[Event], (journey, instance, run): Which) -> DecisionPart {
     let mut events = events.to_vec();
     for event in &mut events {
-        if let EventKind::Started {
-            journey: j,
-            instance: i,
-            run: r,
-            ..
-        } = &mut event.what
-        {
+        if let EventKind::Started { journey: j, instance: i, run: r, .. } = &mut event.what {
             (*j, *i, *r) = (journey.to_owned(), instance.map(str::to_owned), run);
         }
     }
@@ -90,10 +80,7 @@ fn a_decision_changes_only_its_own_unquarantined_executions() {
             if quarantined != Some(n) {
                 expected[n] += next.parts[0].events.len() as u64;
             }
-            let id = DecisionId {
-                counter: 100 + index,
-                ..next.id
-            };
+            let id = DecisionId { counter: 100 + index, ..next.id };
             let decision = Decision {
                 id,
                 previous: Some(std::mem::replace(&mut last, id)),
@@ -103,11 +90,7 @@ fn a_decision_changes_only_its_own_unquarantined_executions() {
             let applied = take(&mut state, index, &decision, &decision.encode());
             assert_eq!(applied, Verdict::Applied { index, sub: 0 });
             let now = known(&state);
-            assert_eq!(
-                seen(&now),
-                expected,
-                "{which:?}, quarantined {quarantined:?}"
-            );
+            assert_eq!(seen(&now), expected, "{which:?}, quarantined {quarantined:?}");
             let (journey, instance, run) = which;
             let found = now.quarantine(journey, instance, run).is_some();
             assert_eq!(found, quarantined == Some(n), "{which:?}");
@@ -124,16 +107,10 @@ fn customers_of_one_hash_are_distinguished_by_key_and_workspace() {
     let (mut one, mut two) = (Owner::new(1), Owner::new(2));
     let hash = one.hash();
     let first = one.decide(WAY[0]);
-    let second = Decision {
-        hash,
-        ..two.decide(WAY[0])
-    };
+    let second = Decision { hash, ..two.decide(WAY[0]) };
     let elsewhere = Decision {
         workspace: "elsewhere".to_owned(),
-        id: DecisionId {
-            counter: 50,
-            ..first.id
-        },
+        id: DecisionId { counter: 50, ..first.id },
         ..first.clone()
     };
     let mut state = ShardState::default();
@@ -153,21 +130,13 @@ fn customers_of_one_hash_are_distinguished_by_key_and_workspace() {
 
 #[test]
 fn a_decision_id_is_formatted_as_four_numbers() {
-    let id = DecisionId {
-        term: 1,
-        node: 2,
-        epoch: 255,
-        counter: 16,
-    };
+    let id = DecisionId { term: 1, node: 2, epoch: 255, counter: 16 };
     assert_eq!(id.to_string(), "1.2.ff.10");
 }
 
 fn held_and_resumed() -> (EventKind, EventKind) {
     let (actor, reason) = ("ann".to_owned(), "a test".to_owned());
-    let held = EventKind::Held {
-        actor: actor.clone(),
-        reason: reason.clone(),
-    };
+    let held = EventKind::Held { actor: actor.clone(), reason: reason.clone() };
     (held, EventKind::Resumed { actor, reason })
 }
 
@@ -234,11 +203,7 @@ fn a_packed_header_has_the_due_time_or_the_idle_time() {
     };
     for (number, (execution, due)) in cases.into_iter().enumerate() {
         for slot in kept(state(vec![Arc::new(execution)])) {
-            assert_eq!(
-                (slot.next_due(), slot.idle_since()),
-                (due, None),
-                "{number}"
-            );
+            assert_eq!((slot.next_due(), slot.idle_since()), (due, None), "{number}");
         }
     }
     for slot in kept(state(Vec::new())) {
@@ -272,26 +237,15 @@ fn a_released_signal_that_moves_nothing_is_listed_under_its_own_id() {
     };
     let (held, resumed) = held_and_resumed();
     let waits = EventKind::SignalWaits(Box::new(waited.clone()));
-    let unmatched = EventKind::Unmatched {
-        kind: waited.kind.clone(),
-    };
-    let release = stored::cause::Cause::Release(stored::ReleaseCause {
-        execution: "loan/1".to_owned(),
-    });
-    for all in [
-        vec![held, waits, resumed],
-        vec![EventKind::SignalTaken, unmatched],
-    ] {
+    let unmatched = EventKind::Unmatched { kind: waited.kind.clone() };
+    let release =
+        stored::cause::Cause::Release(stored::ReleaseCause { execution: "loan/1".to_owned() });
+    for all in [vec![held, waits, resumed], vec![EventKind::SignalTaken, unmatched]] {
         let mut state = owner.state.clone().expect("it has begun");
         let mut decision = owner.decide(WAY[1]);
         decision.parts[0].events.clear();
         for what in all {
-            let event = Event {
-                number: state.next,
-                at: decision.at,
-                occurred: decision.at,
-                what,
-            };
+            let event = Event { number: state.next, at: decision.at, occurred: decision.at, what };
             evolve(&mut state, &event);
             decision.parts[0].events.push(event);
         }
@@ -308,12 +262,7 @@ fn a_released_signal_that_moves_nothing_is_listed_under_its_own_id() {
         let note = stored::UnmatchedSignal::decode(&note.bytes[..]).expect("it can be read");
         assert_eq!(
             (note.signal_id, note.source, note.r#type, note.index),
-            (
-                waited.id.clone(),
-                waited.source.clone(),
-                waited.kind.clone(),
-                3
-            )
+            (waited.id.clone(), waited.source.clone(), waited.kind.clone(), 3)
         );
     }
 }

@@ -97,12 +97,7 @@ impl Owner {
             }
         };
         self.counter += 1;
-        let id = DecisionId {
-            term: 1,
-            node: 1,
-            epoch: self.epoch,
-            counter: self.counter,
-        };
+        let id = DecisionId { term: 1, node: 1, epoch: self.epoch, counter: self.counter };
         let hash = customer_hash("default", &self.customer.key);
         let cause = stored::cause::Cause::Signal(v1::Signal {
             id: signal.id,
@@ -160,12 +155,7 @@ impl Owner {
 fn log(customers: usize) -> Vec<Decision> {
     let mut owners: Vec<Owner> = (0..customers).map(Owner::new).collect();
     WAY.iter()
-        .flat_map(|kind| {
-            owners
-                .iter_mut()
-                .map(|o| o.decide(kind))
-                .collect::<Vec<_>>()
-        })
+        .flat_map(|kind| owners.iter_mut().map(|o| o.decide(kind)).collect::<Vec<_>>())
         .collect()
 }
 
@@ -191,12 +181,7 @@ impl Both {
         let always = Instant::now() + Duration::from_secs(3_600);
         self.follower.pack_idle(always, usize::MAX);
         assert_eq!(verdict, same);
-        assert_eq!(
-            self.owner.hash(),
-            self.follower.hash(),
-            "after entry {}",
-            self.index
-        );
+        assert_eq!(self.owner.hash(), self.follower.hash(), "after entry {}", self.index);
         verdict
     }
 }

@@ -22,13 +22,8 @@ const COLUMNS: usize = 4_096;
 /// The columns that are read in a file without a header, unless its first rows have more.
 const UNNAMED_COLUMNS: usize = 4;
 /// Columns whose text becomes the note of an entry if it names no reason.
-const REASON_COLUMNS: [&str; 5] = [
-    "reason",
-    "suppressionreason",
-    "status",
-    "subscriptionstatus",
-    "type",
-];
+const REASON_COLUMNS: [&str; 5] =
+    ["reason", "suppressionreason", "status", "subscriptionstatus", "type"];
 
 /// The columns of an exported list, besides the address.
 const EXPORT_COLUMNS: [&str; 5] = ["reason", "at", "actor", "note", "topic"];
@@ -105,20 +100,14 @@ impl SuppressionFile {
         let separator = opened.rows.separator();
         let mut rows = opened.rows.fuse().map(|row| {
             let row = row?;
-            separator
-                .map_or(Ok(()), |separator| check_quotes(&row, separator))
-                .map(|()| row)
+            separator.map_or(Ok(()), |separator| check_quotes(&row, separator)).map(|()| row)
         });
         let first: Vec<Row> = rows.by_ref().take(PREAMBLE).collect::<Result<_, _>>()?;
         let width = first.iter().map(|row| row.cells.len()).max().unwrap_or(0);
         if width > COLUMNS {
             return Err(format!("it has more than {COLUMNS} columns"));
         }
-        let Layout {
-            mut headings,
-            start,
-            addresses,
-        } = Layout::find(&first, &options.column)
+        let Layout { mut headings, start, addresses } = Layout::find(&first, &options.column)
             // Append the notes, which mention any other sheets that might hold the addresses.
             .map_err(|why| input.advice(&[vec![why], opened.notes.all()].concat().join("; ")))?;
         let mut notes = Vec::new();
@@ -126,10 +115,7 @@ impl SuppressionFile {
         if !has_header {
             headings.resize(width.max(UNNAMED_COLUMNS), String::new());
             notes.extend((start > 0).then(|| {
-                format!(
-                    "the text before line {} was treated as a heading",
-                    first[start].line
-                )
+                format!("the text before line {} was treated as a heading", first[start].line)
             }));
         }
         let topic = topic_column(&headings, &addresses, &mut notes);
@@ -140,9 +126,7 @@ impl SuppressionFile {
             &options.consent,
         );
         let (mut has_phones, mut too_wide) = (addresses.len() > 1, None);
-        let reason_column = headings
-            .iter()
-            .position(|heading| squash(heading).ends_with("reason"));
+        let reason_column = headings.iter().position(|heading| squash(heading).ends_with("reason"));
         let mut has_reasons = !matches!(
             options.reason,
             SuppressionReason::Unspecified | SuppressionReason::Unsubscribed
@@ -155,12 +139,7 @@ impl SuppressionFile {
             has_phones = has_phones || !cell(addresses[0]).contains('@');
             has_emails = has_emails || cell(addresses[0]).contains('@');
             has_reasons |= reason_column.is_some_and(|n| !cell(n).is_empty());
-            if has_header
-                && cells
-                    .iter()
-                    .skip(headings.len())
-                    .any(|cell| !cell.is_empty())
-            {
+            if has_header && cells.iter().skip(headings.len()).any(|cell| !cell.is_empty()) {
                 too_wide.get_or_insert(line);
             }
         }
@@ -181,9 +160,7 @@ impl SuppressionFile {
         }
         notes.extend(opened.notes.all().iter().map(|note| input.advice(note)));
         let find = |names: &[&str]| {
-            headings
-                .iter()
-                .position(|heading| names.contains(&squash(heading).as_str()))
+            headings.iter().position(|heading| names.contains(&squash(heading).as_str()))
         };
         Ok(SuppressionFile {
             rows: input.open(score)?.rows.fuse().skip(start),
@@ -255,10 +232,8 @@ impl SuppressionFile {
     /// [`SuppressionFile::check_consent`] fails, or the file can no longer be read.
     pub fn next_batch(&mut self, most: usize) -> Result<Option<SuppressionBatch>, String> {
         self.check_consent()?;
-        let mut batch = SuppressionBatch {
-            entries: std::mem::take(&mut self.left_over),
-            rejected: Vec::new(),
-        };
+        let mut batch =
+            SuppressionBatch { entries: std::mem::take(&mut self.left_over), rejected: Vec::new() };
         while batch.entries.len() + batch.rejected.len() < most {
             let Some(row) = self.rows.next() else { break };
             self.add_row(&row?, &mut batch);
@@ -272,24 +247,14 @@ impl SuppressionFile {
         let verdict = self.consent.verdict(cell);
         let cell = |n: usize| if is_unavailable(cell(n)) { "" } else { cell(n) };
         let addresses = self.addresses_in(&cell);
-        let has_email = addresses
-            .iter()
-            .any(|(_, channel)| *channel == Channel::Email);
-        let at = self
-            .time
-            .and_then(|n| Time::parse(cell(n)).ok())
-            .map_or(0, |time| time.0);
-        let note = self
-            .note
-            .or(self.reason.filter(|_| verdict.is_silent()))
-            .map_or("", cell);
+        let has_email = addresses.iter().any(|(_, channel)| *channel == Channel::Email);
+        let at = self.time.and_then(|n| Time::parse(cell(n)).ok()).map_or(0, |time| time.0);
+        let note = self.note.or(self.reason.filter(|_| verdict.is_silent())).map_or("", cell);
         let mut is_listed = false;
         for (address, channel) in addresses {
             for reason in self.reasons(&verdict, channel, has_email) {
                 is_listed = true;
-                let topic = self
-                    .topic
-                    .filter(|_| reason == SuppressionReason::Unsubscribed);
+                let topic = self.topic.filter(|_| reason == SuppressionReason::Unsubscribed);
                 let mut topic = topic.map_or("", cell).to_lowercase();
                 let is_exported = self.is_export && at > 0 && check_name(&topic).is_ok();
                 if !(topic.is_empty() || is_exported || self.topics.contains(&topic)) {
@@ -330,11 +295,7 @@ impl SuppressionFile {
                     texts = numbers.iter().map(Phone::to_string).collect();
                 }
             }
-            let channel = if is_phone {
-                Channel::Phone
-            } else {
-                Channel::Email
-            };
+            let channel = if is_phone { Channel::Phone } else { Channel::Email };
             // A further column may say "none" or "-" instead of being empty.
             if is_phone || text.contains('@') || (position == 0 && !text.is_empty()) {
                 texts.retain(|text| found.iter().all(|(known, _)| known != text));
@@ -359,12 +320,10 @@ impl SuppressionFile {
             let is_email_bounce = is_beside_email && self.default == SuppressionReason::HardBounce;
             return BTreeSet::from_iter((!is_email_bounce).then_some(self.default));
         }
-        let is_explained = verdict
-            .refusals(channel)
-            .any(|r| r.has_reason() && self.consent.is_reason(r.column));
-        let refusals = verdict
-            .refusals(channel)
-            .filter(|r| !(is_beside_email && r.is_email_bounce()));
+        let is_explained =
+            verdict.refusals(channel).any(|r| r.has_reason() && self.consent.is_reason(r.column));
+        let refusals =
+            verdict.refusals(channel).filter(|r| !(is_beside_email && r.is_email_bounce()));
         let reasons = refusals.filter_map(|refusal| match refusal.has_reason() {
             true => Some(refusal.reason()),
             false => (!is_explained).then_some(self.default),
@@ -379,9 +338,7 @@ fn topic_column(
     addresses: &[usize],
     notes: &mut Vec<String>,
 ) -> Option<usize> {
-    let topic = headings
-        .iter()
-        .position(|heading| squash(heading) == "topic")?;
+    let topic = headings.iter().position(|heading| squash(heading) == "topic")?;
     let is_known = |n: usize| {
         addresses.contains(&n) || EXPORT_COLUMNS.contains(&squash(&headings[n]).as_str())
     };

@@ -39,69 +39,36 @@ impl Layout {
             .enumerate()
             .filter(|(_, row)| row.cells.iter().any(|cell| is_heading(cell)));
         let header = candidates.max_by_key(|(_, row)| row.filled());
-        if let Some((
-            row,
-            Row {
-                cells: headings, ..
-            },
-        )) = header
-        {
-            let table = Table {
-                headings,
-                rows: &first[row + 1..],
-            };
+        if let Some((row, Row { cells: headings, .. })) = header {
+            let table = Table { headings, rows: &first[row + 1..] };
             let addresses = match column {
                 "" => table.address_columns()?,
                 _ => {
                     let named = table.headed(&is_wanted).into_iter();
-                    Vec::from_iter(
-                        table.single(
-                            named
-                                .filter(|n| data.is_none() || table.may_hold_addresses(*n))
-                                .collect(),
-                        )?,
-                    )
+                    Vec::from_iter(table.single(
+                        named.filter(|n| data.is_none() || table.may_hold_addresses(*n)).collect(),
+                    )?)
                 }
             };
             if !addresses.is_empty() {
-                return Ok(Layout {
-                    headings: headings.clone(),
-                    start: row + 1,
-                    addresses,
-                });
+                return Ok(Layout { headings: headings.clone(), start: row + 1, addresses });
             }
         }
         if !column.is_empty() {
-            return Err(format!(
-                "the file has no column {column:?} with addresses in it"
-            ));
+            return Err(format!("the file has no column {column:?} with addresses in it"));
         }
         let missing = format!(
             "no email address or phone number was found in the first {PREAMBLE} rows; if there is a column of them, name it with --column"
         );
         let start = data.ok_or(&missing)?;
-        let headings = before
-            .last()
-            .map(|row| row.cells.clone())
-            .unwrap_or_default();
-        let table = Table {
-            headings: &headings,
-            rows: &first[start..],
-        };
+        let headings = before.last().map(|row| row.cells.clone()).unwrap_or_default();
+        let table = Table { headings: &headings, rows: &first[start..] };
         let addresses = table.address_columns()?;
         if addresses.is_empty() {
             return Err(missing);
         }
-        let headings = if headings.len() > 1 {
-            headings
-        } else {
-            Vec::new()
-        };
-        Ok(Layout {
-            headings,
-            start,
-            addresses,
-        })
+        let headings = if headings.len() > 1 { headings } else { Vec::new() };
+        Ok(Layout { headings, start, addresses })
     }
 }
 
@@ -112,24 +79,17 @@ struct Table<'a> {
 
 impl Table<'_> {
     fn values(&self, column: usize) -> impl Iterator<Item = &str> {
-        let cells = self
-            .rows
-            .iter()
-            .filter_map(move |row| row.cells.get(column));
+        let cells = self.rows.iter().filter_map(move |row| row.cells.get(column));
         cells.map(String::as_str).filter(|cell| !cell.is_empty())
     }
 
     fn headed(&self, test: &dyn Fn(&str) -> bool) -> Vec<usize> {
-        (0..self.headings.len())
-            .filter(|n| test(&self.headings[*n]))
-            .collect()
+        (0..self.headings.len()).filter(|n| test(&self.headings[*n])).collect()
     }
 
     fn holding(&self, test: &dyn Fn(&str) -> bool) -> Vec<usize> {
         let width = self.rows.iter().map(|row| row.cells.len()).max();
-        (0..width.unwrap_or(0))
-            .filter(|n| self.values(*n).any(test))
-            .collect()
+        (0..width.unwrap_or(0)).filter(|n| self.values(*n).any(test)).collect()
     }
 
     /// A column that starts out empty may have addresses further down.
@@ -143,26 +103,17 @@ impl Table<'_> {
         }
         let names = columns.iter().map(|n| {
             let heading = self.headings.get(*n).map(String::as_str);
-            format!(
-                "{:?}",
-                heading
-                    .or_else(|| self.values(*n).next())
-                    .unwrap_or_default()
-            )
+            format!("{:?}", heading.or_else(|| self.values(*n).next()).unwrap_or_default())
         });
         let names = Vec::from_iter(names).join(", ");
-        Err(format!(
-            "several columns could hold the addresses ({names}): name one with --column"
-        ))
+        Err(format!("several columns could hold the addresses ({names}): name one with --column"))
     }
 
     fn address_columns(&self) -> Result<Vec<usize>, String> {
         let filled = self.holding(&is_address);
         let with_addresses = |test: &dyn Fn(&str) -> bool| {
             Vec::from_iter(
-                self.headed(test)
-                    .into_iter()
-                    .filter(|n| filled.is_empty() || filled.contains(n)),
+                self.headed(test).into_iter().filter(|n| filled.is_empty() || filled.contains(n)),
             )
         };
         let mut phones = self.headed(&|heading| address_channel(heading) == Some(Channel::Phone));
@@ -189,10 +140,7 @@ impl Table<'_> {
                 .collect(),
         ];
         let main = self.single(
-            candidates
-                .into_iter()
-                .find(|columns| !columns.is_empty())
-                .unwrap_or_default(),
+            candidates.into_iter().find(|columns| !columns.is_empty()).unwrap_or_default(),
         )?;
         if phones.is_empty() && (main.is_none() || self.headings.len() < 2) {
             // Digits alone may be an ID, so they count only if the file has nothing else.
@@ -217,13 +165,8 @@ impl Table<'_> {
 
 /// Scores a candidate separator by how many rows have an address in a cell of its own, and then by the number of cells.
 pub(super) fn score(rows: &[Row]) -> (usize, usize) {
-    let with_address = rows
-        .iter()
-        .filter(|row| row.cells.iter().any(|cell| is_address(cell)));
-    (
-        with_address.count(),
-        rows.iter().map(|row| row.cells.len()).sum(),
-    )
+    let with_address = rows.iter().filter(|row| row.cells.iter().any(|cell| is_address(cell)));
+    (with_address.count(), rows.iter().map(|row| row.cells.len()).sum())
 }
 
 /// Fails if a multi-line cell has an address after its first line. Two stray quotes have then probably merged several rows
@@ -242,12 +185,8 @@ fn is_email_heading(heading: &str) -> bool {
 }
 
 fn is_staff(heading: &str) -> bool {
-    let is_role = |word| {
-        matches!(
-            word,
-            "owner" | "by" | "agent" | "rep" | "actor" | "manager" | "assigned"
-        )
-    };
+    let is_role =
+        |word| matches!(word, "owner" | "by" | "agent" | "rep" | "actor" | "manager" | "assigned");
     snake_case(heading).split('_').any(is_role)
 }
 
@@ -256,9 +195,7 @@ fn is_address(cell: &str) -> bool {
 }
 
 fn is_email(cell: &str) -> bool {
-    let bare = cell
-        .strip_suffix('>')
-        .and_then(|rest| rest.rsplit('<').next());
+    let bare = cell.strip_suffix('>').and_then(|rest| rest.rsplit('<').next());
     let bare = bare.unwrap_or(cell);
     bare.matches('@').count() == 1 && !bare.contains([' ', ',', ';', '\t', '|'])
 }

@@ -20,10 +20,7 @@ pub(super) fn score(rows: &[Row]) -> (usize, usize) {
     let usual = widths().map(|width| (widths().filter(|w| *w == width).count(), width));
     // Splitting an unquoted list of addresses in one cell must not outweigh a regular table.
     let (regular, width) = usual.max().unwrap_or_default();
-    (
-        regular + rows.iter().filter(|row| has_address(row)).count(),
-        width,
-    )
+    (regular + rows.iter().filter(|row| has_address(row)).count(), width)
 }
 
 /// The index of the header, or of the first row of data if there is none. Titles have fewer cells than the table.
@@ -54,7 +51,5 @@ pub(crate) fn first_rows(text: Stream) -> Result<Vec<Vec<String>>, String> {
     };
     let width = first[header].cells.len().min(super::table::COLUMNS);
     let rows = first.into_iter().skip(header).chain(rest).take(SAMPLE_ROWS);
-    Ok(rows
-        .map(|row| row.cells.iter().take(width).cloned().collect())
-        .collect())
+    Ok(rows.map(|row| row.cells.iter().take(width).cloned().collect()).collect())
 }

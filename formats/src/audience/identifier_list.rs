@@ -32,25 +32,17 @@ pub fn read_identifiers(request: &ReadErasureListRequest) -> Result<ErasureList,
         }
         _ => false,
     };
-    let table = Table::open(
-        with_encoding(upload(request.file.clone()), &request.encoding)?,
-        is_data,
-    )?;
+    let table =
+        Table::open(with_encoding(upload(request.file.clone()), &request.encoding)?, is_data)?;
     let column = choose_column(&table, heading, name)?;
     let mut cells = Vec::new();
     table.each_row(|_, row| {
-        cells.push(Row {
-            cells: vec![row.cell(column).to_owned()],
-            ..row
-        });
+        cells.push(Row { cells: vec![row.cell(column).to_owned()], ..row });
         Ok(())
     })?;
     let readable = cells.iter().filter(|row| row.error.is_none());
-    let values = Vec::from_iter(
-        readable
-            .map(|row| row.cell(0))
-            .filter(|cell| table.is_value(cell)),
-    );
+    let values =
+        Vec::from_iter(readable.map(|row| row.cell(0)).filter(|cell| table.is_value(cell)));
     let mut notes = table.notes();
     let name = match name {
         "" => derive_name(&table.headings[column], &values)?,
@@ -63,10 +55,7 @@ pub fn read_identifiers(request: &ReadErasureListRequest) -> Result<ErasureList,
     let mut first_lines = HashMap::new();
     let mut rows = Vec::new();
     for row in &cells {
-        let mut listed = ErasureRow {
-            line: row.line,
-            ..ErasureRow::default()
-        };
+        let mut listed = ErasureRow { line: row.line, ..ErasureRow::default() };
         match identifier(row, name.as_deref()) {
             Ok(Identifier { name, value }) => {
                 let key = (name.clone(), value.clone());
@@ -115,10 +104,7 @@ fn choose_column(table: &Table, heading: &str, name: &str) -> Result<usize, Stri
                 "" => "it is unclear which column has the identifiers".to_owned(),
                 heading => format!("{heading:?} is not the heading of exactly one column"),
             };
-            Err(format!(
-                "{problem}; name one of {} as the column",
-                headings.join(", ")
-            ))
+            Err(format!("{problem}; name one of {} as the column", headings.join(", ")))
         }
     }
 }
@@ -204,41 +190,20 @@ mod tests {
             ("customer_no=abc\ncustomer_no=007", "", ""),
             ("Customer No\nabc\n007", "", ""),
             ("Customer No\nabc\n007", "", "customer_no"),
-            (
-                "email,Number\nann@example.org,abc\n,007",
-                "number",
-                "customer_no",
-            ),
+            ("email,Number\nann@example.org,abc\n,007", "number", "customer_no"),
         ] {
             assert_eq!(read(file, column, name).unwrap(), expected, "{file}");
         }
-        assert!(
-            read("c1001\nc1002", "", "")
-                .unwrap_err()
-                .contains("name the identifier")
-        );
+        assert!(read("c1001\nc1002", "", "").unwrap_err().contains("name the identifier"));
     }
 
     #[test]
     fn a_doubtful_column_is_refused_and_a_bad_row_is_reported() {
         let owners = "id,owner_email\n1,rep@example.com";
-        assert!(
-            read(owners, "", "")
-                .unwrap_err()
-                .contains("unclear which column")
-        );
-        assert!(
-            read(owners, "phone", "")
-                .unwrap_err()
-                .contains("exactly one column")
-        );
+        assert!(read(owners, "", "").unwrap_err().contains("unclear which column"));
+        assert!(read(owners, "phone", "").unwrap_err().contains("exactly one column"));
         let file = "email,name\nann@example.org,Ann\nnone,Bo\n,Cy\nANN@example.org,Ann";
-        let expected = [
-            "email=ann@example.org",
-            "error on line 3",
-            "error on line 4",
-            "repeats 2",
-        ];
+        let expected = ["email=ann@example.org", "error on line 3", "error on line 4", "repeats 2"];
         assert_eq!(read(file, "", "").unwrap(), expected);
     }
 }

@@ -13,73 +13,44 @@ fn read(name: &str, bytes: impl Into<Vec<u8>>) -> Result<Vec<String>, String> {
     };
     let file = AudienceFile::from_upload(bytes.into().into(), options)?;
     let mut rows = Vec::new();
-    file.each_row(
-        &file.propose(&ColumnHints::default()),
-        "Europe/Berlin",
-        |row| {
-            let customer = row.customer.unwrap_or_default();
-            let mut words = Vec::from_iter(customer.identifiers.into_iter().map(|i| i.value));
-            words.push(String::from_utf8_lossy(&customer.attributes).into_owned());
-            words.extend(customer.opt_outs.iter().map(|one| {
-                format!(
-                    "{:?}({}){}",
-                    one.reason(),
-                    one.address,
-                    if one.only_if_new { "?" } else { "" }
-                )
-            }));
-            words.push(row.error);
-            words.retain(|word| !word.is_empty());
-            rows.push(words.join(" "));
-        },
-    )?;
+    file.each_row(&file.propose(&ColumnHints::default()), "Europe/Berlin", |row| {
+        let customer = row.customer.unwrap_or_default();
+        let mut words = Vec::from_iter(customer.identifiers.into_iter().map(|i| i.value));
+        words.push(String::from_utf8_lossy(&customer.attributes).into_owned());
+        words.extend(customer.opt_outs.iter().map(|one| {
+            format!("{:?}({}){}", one.reason(), one.address, if one.only_if_new { "?" } else { "" })
+        }));
+        words.push(row.error);
+        words.retain(|word| !word.is_empty());
+        rows.push(words.join(" "));
+    })?;
     Ok(rows)
 }
 
 /// The stored values of one column, separated by `|` like its cells.
 fn column(heading: &str, cells: &str) -> Result<String, String> {
-    let rows = cells
-        .split('|')
-        .enumerate()
-        .map(|(n, cell)| format!("\n{n}@x.org,\"{cell}\""));
+    let rows = cells.split('|').enumerate().map(|(n, cell)| format!("\n{n}@x.org,\"{cell}\""));
     let rows = read("", format!("Email,{heading}{}", String::from_iter(rows)))?;
-    let values = rows.iter().map(|row| {
-        row.split_once(':')
-            .map_or("", |(_, value)| value.trim_end_matches('}'))
-    });
+    let values = rows
+        .iter()
+        .map(|row| row.split_once(':').map_or("", |(_, value)| value.trim_end_matches('}')));
     Ok(Vec::from_iter(values).join("|").replace('"', "'"))
 }
 
 #[test]
 fn a_day_is_stored_as_a_day() {
     for (heading, cells, expected) in [
-        (
-            "Birthday",
-            "05/06/1990|31/12/1990",
-            "'1990-06-05'|'1990-12-31'",
-        ),
-        (
-            "Birthday",
-            "05/06/1990|12/31/65",
-            "'1990-05-06'|'1965-12-31'",
-        ),
+        ("Birthday", "05/06/1990|31/12/1990", "'1990-06-05'|'1990-12-31'"),
+        ("Birthday", "05/06/1990|12/31/65", "'1990-05-06'|'1965-12-31'"),
         ("Birthday", "03/04|02/29", "'--03-04'|'--02-29'"),
-        (
-            "Birthday",
-            "19900517|n/a|0000-00-00|1900-01-01",
-            "'1990-05-17'|||",
-        ),
+        ("Birthday", "19900517|n/a|0000-00-00|1900-01-01", "'1990-05-17'|||"),
         ("Birthday", "17051990", "17051990"),
         (
             "Joined",
             "5.6.1990|May 17, 1990|1990-05-17 00:00:00",
             "'1990-06-05'|'1990-05-17'|'1990-05-17'",
         ),
-        (
-            "Seen",
-            "2026-01-05 10:00|2026-01-05 00:00",
-            "'2026-01-05T09:00:00Z'|'2026-01-05'",
-        ),
+        ("Seen", "2026-01-05 10:00|2026-01-05 00:00", "'2026-01-05T09:00:00Z'|'2026-01-05'"),
         (
             "Joined",
             "2026-01-05|2026-01-06|2026-02-30",
@@ -96,42 +67,24 @@ fn a_day_is_stored_as_a_day() {
 #[test]
 fn the_order_of_day_and_month_is_never_guessed() {
     let unclear = column("Birthday", "01/01/1990|05/06/1990").unwrap_err();
-    assert!(
-        unclear.contains("\"05/06/1990\" on line 3 could start"),
-        "{unclear}"
-    );
+    assert!(unclear.contains("\"05/06/1990\" on line 3 could start"), "{unclear}");
     let mixed = column("Birthday", "31/12/1990|12/31/1990").unwrap_err();
     assert!(mixed.contains("on line 3 with the month"), "{mixed}");
     let late = format!("{}12/31/1990", "05/06/1990|".repeat(500));
-    assert!(
-        column("Birthday", &late)
-            .unwrap()
-            .starts_with("'1990-05-06'")
-    );
+    assert!(column("Birthday", &late).unwrap().starts_with("'1990-05-06'"));
 }
 
 #[test]
 fn a_mailchimp_archive_gives_everyone_the_status_of_their_file() {
     let mut archive = zip::ZipWriter::new(Cursor::new(Vec::new()));
     for (status, text) in [
-        (
-            "cleaned",
-            "Email Address,CLEAN_TIME\nc@x.org,2026-01-05 10:00:00",
-        ),
+        ("cleaned", "Email Address,CLEAN_TIME\nc@x.org,2026-01-05 10:00:00"),
         ("nonsubscribed", "Email Address,GMTOFF\nn@x.org,"),
-        (
-            "subscribed",
-            "Email Address,GMTOFF,TIMEZONE\ns@x.org,'-5,america/new_york",
-        ),
-        (
-            "unsubscribed",
-            "Email Address,UNSUB_REASON,GMTOFF\nu@x.org,NORMAL,1",
-        ),
+        ("subscribed", "Email Address,GMTOFF,TIMEZONE\ns@x.org,'-5,america/new_york"),
+        ("unsubscribed", "Email Address,UNSUB_REASON,GMTOFF\nu@x.org,NORMAL,1"),
     ] {
         let name = format!("{status}_email_audience_export_1a.csv");
-        archive
-            .start_file(name, zip::write::SimpleFileOptions::default())
-            .unwrap();
+        archive.start_file(name, zip::write::SimpleFileOptions::default()).unwrap();
         archive.write_all(text.as_bytes()).unwrap();
     }
     assert_eq!(
@@ -143,15 +96,9 @@ fn a_mailchimp_archive_gives_everyone_the_status_of_their_file() {
             r#"u@x.org {"gmtoff":1,"unsub_reason":"NORMAL"} Unsubscribed() Unsubscribed(u@x.org)"#,
         ]
     );
-    let extracted = read(
-        "in/nonsubscribed_members_export_1a.csv",
-        "Email Address\nn@x.org",
-    );
+    let extracted = read("in/nonsubscribed_members_export_1a.csv", "Email Address\nn@x.org");
     assert_eq!(extracted.unwrap(), ["n@x.org Unsubscribed()"]);
-    assert_eq!(
-        read("cleaned_email_list.csv", "Email\na@x.org").unwrap(),
-        ["a@x.org"]
-    );
+    assert_eq!(read("cleaned_email_list.csv", "Email\na@x.org").unwrap(), ["a@x.org"]);
 }
 
 #[test]
@@ -193,22 +140,10 @@ fn a_rejected_row_keeps_its_opt_out_and_a_blank_cell_is_not_one() {
 #[test]
 fn a_list_is_found_behind_a_cover_sheet_unless_there_are_several() {
     let mut workbook = Workbook::new();
-    workbook
-        .add_worksheet()
-        .write_column(0, 0, ["Export", "March"])
-        .unwrap();
-    workbook
-        .add_worksheet()
-        .write_column(0, 0, ["Email", "a@x.org"])
-        .unwrap();
-    assert_eq!(
-        read("", workbook.save_to_buffer().unwrap()).unwrap(),
-        ["a@x.org"]
-    );
-    workbook
-        .add_worksheet()
-        .write_column(0, 0, ["Email", "b@x.org"])
-        .unwrap();
+    workbook.add_worksheet().write_column(0, 0, ["Export", "March"]).unwrap();
+    workbook.add_worksheet().write_column(0, 0, ["Email", "a@x.org"]).unwrap();
+    assert_eq!(read("", workbook.save_to_buffer().unwrap()).unwrap(), ["a@x.org"]);
+    workbook.add_worksheet().write_column(0, 0, ["Email", "b@x.org"]).unwrap();
     let error = read("", workbook.save_to_buffer().unwrap()).unwrap_err();
     assert!(error.contains(r#"unlike "Sheet2", "Sheet3""#), "{error}");
 }
@@ -225,10 +160,7 @@ fn dates_that_have_lost_their_format_are_pointed_out() {
 #[test]
 fn an_import_says_that_sms_consent_lifts_no_suppression() {
     for (channel, expected) in [("SMS", true), ("Email", false)] {
-        let options = ListOptions {
-            purpose: ListPurpose::Import,
-            ..ListOptions::default()
-        };
+        let options = ListOptions { purpose: ListPurpose::Import, ..ListOptions::default() };
         let text = format!("Email,Phone,Accepts {channel} Marketing\na@x.org,+14155550100,yes");
         let file = AudienceFile::from_upload(text.into_bytes().into(), options).unwrap();
         let hints = ColumnHints::default();

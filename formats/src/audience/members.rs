@@ -60,13 +60,9 @@ impl<'a> Converter<'a> {
         if columns.len() > file.profiles.len() {
             return Err(format!("the file has only {} columns", file.profiles.len()));
         }
-        if file.is_import()
-            && columns
-                .iter()
-                .any(|column| column.role() == ColumnRole::Data)
-        {
+        if file.is_import() && columns.iter().any(|column| column.role() == ColumnRole::Data) {
             return Err(
-                "an import has no signal data; import the column as an attribute".to_owned(),
+                "an import has no signal data; import the column as an attribute".to_owned()
             );
         }
         let table = &file.table;
@@ -97,12 +93,7 @@ impl<'a> Converter<'a> {
                 decimal_comma: file.decimal_comma(index),
                 ..Mapping::default()
             };
-            fields.push(Field {
-                index,
-                column,
-                mapping,
-                file,
-            });
+            fields.push(Field { index, column, mapping, file });
         }
         fields.sort_by_key(|field| field.column.role() != ColumnRole::Key);
         let addresses = columns.iter().enumerate().filter_map(|(index, column)| {
@@ -111,12 +102,7 @@ impl<'a> Converter<'a> {
                 address_channel(&column.name).or_else(|| address_channel(&column.heading))?,
             ))
         });
-        Ok(Converter {
-            table,
-            fields,
-            file,
-            addresses: addresses.collect(),
-        })
+        Ok(Converter { table, fields, file, addresses: addresses.collect() })
     }
 
     pub fn each_row(
@@ -145,10 +131,7 @@ impl<'a> Converter<'a> {
                 // Rows with different keys may share an address. But if one row's key is another row's secondary identifier,
                 // the later row is a duplicate.
                 let others = Vec::from_iter(hashes.filter(|_| self.file.is_import()));
-                let earlier = others
-                    .iter()
-                    .chain([&key])
-                    .find_map(|hash| first_rows.get(hash));
+                let earlier = others.iter().chain([&key]).find_map(|hash| first_rows.get(hash));
                 if let Some(&(part, line)) = earlier.or_else(|| mentions.get(&key)) {
                     return Err(match self.table.part_name(part as usize) {
                         "" => format!("duplicate of line {line}"),
@@ -245,16 +228,12 @@ impl<'a> Converter<'a> {
     fn key(&self, row: &Row) -> &Field<'a> {
         let mut identifiers = self.fields.iter().filter(|field| field.is_identifier());
         let filled = identifiers.find(|field| !field.is_empty(row.cell(field.index)));
-        filled
-            .filter(|_| self.file.is_import())
-            .unwrap_or(&self.fields[0])
+        filled.filter(|_| self.file.is_import()).unwrap_or(&self.fields[0])
     }
 
     /// The column that keeps this person from being enrolled. It counts even if it is not imported.
     fn opt_out(&self, verdict: &Verdict) -> Option<usize> {
-        let ListOptions {
-            channels, purpose, ..
-        } = self.file.options;
+        let ListOptions { channels, purpose, .. } = self.file.options;
         // An email opt-out normally prevents enrolment. The exception is a phone-only journey for someone who consents to
         // phone messages, provided that this enrolment does not record the opt-out, which would block every channel.
         let by_email = channels.email || !verdict.consents_to(Channel::Phone);
@@ -271,9 +250,7 @@ impl<'a> Converter<'a> {
     /// The key and the addresses by which other rows of the same person are recognised.
     fn names(&self, row: &Row) -> impl Iterator<Item = String> {
         let key = &self.fields[0];
-        let key = key
-            .identifier(row.cell(key.index))
-            .map(|key| format!("key {}", key.value));
+        let key = key.identifier(row.cell(key.index)).map(|key| format!("key {}", key.value));
         let in_use = self
             .addresses
             .iter()
@@ -334,11 +311,7 @@ impl<'a> Converter<'a> {
         if attributes.len() + data.len() > SIGNAL_DATA_BYTES {
             return Err("the row has more than 256 KiB".to_owned());
         }
-        Ok(v1::AudienceMember {
-            identifiers,
-            attributes: attributes.into(),
-            data: data.into(),
-        })
+        Ok(v1::AudienceMember { identifiers, attributes: attributes.into(), data: data.into() })
     }
 }
 
@@ -406,9 +379,7 @@ impl Field<'_> {
                 (time.map(|time| quoted(&time.to_string())), expected)
             }
         };
-        value
-            .map(Some)
-            .ok_or_else(|| format!("{} is not {expected}", shortened(cell)))
+        value.map(Some).ok_or_else(|| format!("{} is not {expected}", shortened(cell)))
     }
 }
 
@@ -420,9 +391,7 @@ fn validate(columns: &[AudienceColumn]) -> Result<(), String> {
         _ => return Err("only one column can be the primary identifier".to_owned()),
     }
     if count(ColumnRole::Identifier) >= SIGNAL_IDENTIFIERS {
-        return Err(format!(
-            "at most {SIGNAL_IDENTIFIERS} columns can be identifiers"
-        ));
+        return Err(format!("at most {SIGNAL_IDENTIFIERS} columns can be identifiers"));
     }
     if count(ColumnRole::Attribute) > ATTRIBUTES {
         return Err(format!("at most {ATTRIBUTES} columns can be attributes"));

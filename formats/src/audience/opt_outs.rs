@@ -21,9 +21,7 @@ pub(super) fn of(
     let mut all = Vec::new();
     let mut add = |address: String, refusal: &Finding, channel| {
         // One column often has the status, and another its date.
-        let alike = verdict
-            .refusals(channel)
-            .filter(|other| other.reason() == refusal.reason());
+        let alike = verdict.refusals(channel).filter(|other| other.reason() == refusal.reason());
         let cells = alike.map(|other| row.cell(other.column));
         let dates = cells
             .filter(|cell| cell.contains(|c: char| c.is_ascii_digit()))
@@ -50,9 +48,8 @@ pub(super) fn of(
             }
         }
     }
-    for refusal in verdict
-        .refusals(Channel::Phone)
-        .filter(|refusal| refusal.channel == Channel::Phone)
+    for refusal in
+        verdict.refusals(Channel::Phone).filter(|refusal| refusal.channel == Channel::Phone)
     {
         for number in cells(Channel::Phone).flat_map(Phone::find_all) {
             add(number.to_string(), refusal, Channel::Phone);

@@ -30,12 +30,7 @@ const SPARE_ATTRIBUTES: usize = 16;
 
 /// The most attributes that are proposed.
 pub(super) fn attribute_limit(file: &AudienceFile) -> usize {
-    ATTRIBUTES
-        - if file.is_import() {
-            SPARE_ATTRIBUTES
-        } else {
-            1
-        }
+    ATTRIBUTES - if file.is_import() { SPARE_ATTRIBUTES } else { 1 }
 }
 
 /// Whether a cell is the usual heading of a column that identifies people.
@@ -102,11 +97,8 @@ pub(super) fn columns(file: &AudienceFile, hints: &ColumnHints) -> Vec<AudienceC
             ..AudienceColumn::default()
         });
     }
-    let mut attributes = Vec::from_iter(
-        columns
-            .iter_mut()
-            .filter(|column| column.role() == ColumnRole::Attribute),
-    );
+    let mut attributes =
+        Vec::from_iter(columns.iter_mut().filter(|column| column.role() == ColumnRole::Attribute));
     attributes.sort_by_key(|column| !hints.attributes.contains_key(&column.name));
     for column in attributes.into_iter().skip(attribute_limit(file)) {
         column.set_role(ColumnRole::Unspecified);

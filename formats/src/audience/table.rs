@@ -65,24 +65,14 @@ pub(super) fn upload(bytes: Bytes) -> Input {
 
 /// Mailchimp exports a file for each status. Only its name tells subscribers from people who never subscribed.
 fn status_in(path: &str) -> Option<&'static str> {
-    let name = path
-        .rsplit(['/', '\\'])
-        .next()?
-        .to_lowercase()
-        .replace('-', "");
+    let name = path.rsplit(['/', '\\']).next()?.to_lowercase().replace('-', "");
     let (status, rest) = name.split_once('_')?;
     // A file called cleaned_email_list.csv is not a list of bounces.
-    let kinds = [
-        "members_export",
-        "segment_export",
-        "email_audience_export",
-        "email_segment_export",
-    ];
+    let kinds =
+        ["members_export", "segment_export", "email_audience_export", "email_segment_export"];
     let is_export = kinds.iter().any(|kind| rest.starts_with(kind));
     let statuses = ["subscribed", "unsubscribed", "nonsubscribed", "cleaned"];
-    statuses
-        .into_iter()
-        .find(|known| is_export && *known == status)
+    statuses.into_iter().find(|known| is_export && *known == status)
 }
 
 impl Table {
@@ -91,17 +81,12 @@ impl Table {
         let list = input.open(score)?;
         let separator = list.rows.separator();
         let early: Vec<Row> = list.rows.take(PREAMBLE).collect::<Result<_, _>>()?;
-        let index = separator
-            .map_or(Some(0), |_| first_row(&early))
-            .ok_or("it is empty")?;
+        let index = separator.map_or(Some(0), |_| first_row(&early)).ok_or("it is empty")?;
         let (first, notes) = (&early[index], Notes::default());
         let has_header = separator.is_none() || !(has_address(first) || is_data(&first.cells));
         let headings = if has_header {
             Vec::from_iter(
-                first
-                    .cells
-                    .iter()
-                    .map(|cell| cell.chars().take(HEADING_LENGTH).collect()),
+                first.cells.iter().map(|cell| cell.chars().take(HEADING_LENGTH).collect()),
             )
         } else {
             notes.add("the file has no header row, so its columns are numbered");
@@ -111,10 +96,7 @@ impl Table {
             return Err(format!("it has more than {COLUMNS} columns"));
         }
         if index > 0 {
-            notes.add(&format!(
-                "the text above line {} was skipped as a title",
-                first.line
-            ));
+            notes.add(&format!("the text above line {} was skipped as a title", first.line));
         }
         let part = Part {
             input,
@@ -136,10 +118,7 @@ impl Table {
     /// Opens a list of people. If a workbook's first sheet has no people and exactly one other sheet does, reads that sheet.
     pub fn of_people(input: Input) -> Result<Table, String> {
         let has_people = |input: &Input| {
-            let rows = input
-                .open(score)
-                .into_iter()
-                .flat_map(|list| list.rows.take(PREAMBLE));
+            let rows = input.open(score).into_iter().flat_map(|list| list.rows.take(PREAMBLE));
             let rows = Vec::from_iter(rows.map_while(Result::ok));
             let rows = &rows[first_row(&rows).unwrap_or(0)..];
             let is_named = rows.len() > 1 && rows[0].cells.iter().any(|cell| names_a_person(cell));
@@ -150,17 +129,11 @@ impl Table {
             return Table::open(input, |_| false);
         }
         let others = sheets.iter().take(PARTS).skip(1);
-        let found = Vec::from_iter(
-            others
-                .filter(|sheet| has_people(&input.part(sheet)))
-                .cloned(),
-        );
+        let found = Vec::from_iter(others.filter(|sheet| has_people(&input.part(sheet))).cloned());
         // Keep the first sheet if it has an ID column: it may list people by a number that `has_people` does not recognise.
         let first = Table::open(input.clone(), |_| false);
         let is_id = |heading: &String| is_code(&snake_case(heading));
-        let has_ids = first
-            .as_ref()
-            .is_ok_and(|table| table.headings.iter().any(is_id));
+        let has_ids = first.as_ref().is_ok_and(|table| table.headings.iter().any(is_id));
         match &found[..] {
             _ if has_ids => first,
             [] => first,
@@ -180,18 +153,11 @@ impl Table {
     /// Opens a contact export, which may be an archive with a file for each status.
     pub fn of_export(input: Input, name: &str) -> Result<Table, String> {
         let chosen = input.options.sheet.clone();
-        let parts = if chosen.is_none() {
-            input.parts()
-        } else {
-            Vec::new()
-        };
-        let (files, others): (Vec<_>, Vec<_>) = parts
-            .into_iter()
-            .partition(|file| status_in(file).is_some());
+        let parts = if chosen.is_none() { input.parts() } else { Vec::new() };
+        let (files, others): (Vec<_>, Vec<_>) =
+            parts.into_iter().partition(|file| status_in(file).is_some());
         if files.len() > PARTS {
-            return Err(format!(
-                "the archive has more than {PARTS} lists; extract it first"
-            ));
+            return Err(format!("the archive has more than {PARTS} lists; extract it first"));
         }
         let mut tables = files.iter().map(|file| {
             let mut table =
@@ -208,15 +174,14 @@ impl Table {
             }
         };
         if !files.is_empty() && !others.is_empty() {
-            table.notes.add(&format!(
-                "these files in the archive were not read: {}",
-                listed(&others)
-            ));
+            table
+                .notes
+                .add(&format!("these files in the archive were not read: {}", listed(&others)));
         }
         if table.parts[0].status.is_some() {
-            table.notes.add(&format!(
-                "the column {FILE_STATUS:?} comes from Mailchimp's file names"
-            ));
+            table
+                .notes
+                .add(&format!("the column {FILE_STATUS:?} comes from Mailchimp's file names"));
             table.headings.push(FILE_STATUS.to_owned());
         }
         Ok(table)
@@ -258,7 +223,7 @@ impl Table {
                     && (count > UPLOAD_ROWS || count * self.headings.len() > UPLOAD_CELLS)
                 {
                     return Err(
-                        "it has more than 100,000 rows or 16 million cells: split it".to_owned(),
+                        "it has more than 100,000 rows or 16 million cells: split it".to_owned()
                     );
                 }
                 take(number, self.arrange(part, row?))?;

@@ -122,14 +122,8 @@ fn a_file_that_cannot_be_read_safely_is_refused() {
     for (file, expected) in [
         ("", "empty"),
         ("email,name\n", "no rows"),
-        (
-            "buyer,seller\nann@example.org,bo@example.org",
-            "choose the column",
-        ),
-        (
-            "email,name\nann@example.org,\"Ann\nbo@example.org,Bo\n",
-            "line 2",
-        ),
+        ("buyer,seller\nann@example.org,bo@example.org", "choose the column"),
+        ("email,name\nann@example.org,\"Ann\nbo@example.org,Bo\n", "line 2"),
         (long.as_str(), "100,000 rows"),
     ] {
         let error = read(file).unwrap_err();

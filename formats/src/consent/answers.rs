@@ -10,10 +10,7 @@ const COLUMN_MEANINGS: [(&str, (Kind, Option<Channel>)); 6] = [
     ("opt-in", (Kind::OptIn, Some(Channel::All))),
     ("opt-out", (Kind::OptOut(Unsubscribed), Some(Channel::All))),
     ("sms-opt-in", (Kind::OptIn, Some(Channel::Phone))),
-    (
-        "sms-opt-out",
-        (Kind::OptOut(Unsubscribed), Some(Channel::Phone)),
-    ),
+    ("sms-opt-out", (Kind::OptOut(Unsubscribed), Some(Channel::Phone))),
     ("labels", (Kind::Labels, None)),
     ("ignore", (Kind::Unrelated, None)),
 ];
@@ -88,23 +85,13 @@ impl ConsentAnswers {
         names: impl Iterator<Item = &'a str>,
     ) -> Result<(), String> {
         let names = Vec::from_iter(names.map(fold));
-        let columns = self
-            .columns
-            .iter()
-            .filter(|(_, (kind, _))| *kind != Kind::Unrelated);
-        let columns = columns
-            .map(|(column, _)| column)
-            .filter(|column| !names.contains(column));
+        let columns = self.columns.iter().filter(|(_, (kind, _))| *kind != Kind::Unrelated);
+        let columns = columns.map(|(column, _)| column).filter(|column| !names.contains(column));
         let values = self.values.iter().map(|(subject, _)| subject);
-        let values = values.filter(|subject| {
-            !names
-                .iter()
-                .any(|name| subject.starts_with(&format!("{name}:")))
-        });
+        let values = values
+            .filter(|subject| !names.iter().any(|name| subject.starts_with(&format!("{name}:"))));
         match columns.chain(values).next() {
-            Some(subject) => Err(format!(
-                "the consent answer for {subject:?} matches no column"
-            )),
+            Some(subject) => Err(format!("the consent answer for {subject:?} matches no column")),
             None => Ok(()),
         }
     }

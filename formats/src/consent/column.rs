@@ -100,10 +100,7 @@ impl Column {
     }
 
     pub fn can_permit(&self) -> bool {
-        !matches!(
-            self.reading,
-            None | Some(Kind::Reason | Kind::OptOutDetail(_))
-        )
+        !matches!(self.reading, None | Some(Kind::Reason | Kind::OptOutDetail(_)))
     }
 
     pub fn is_filled(&self) -> bool {
@@ -115,10 +112,7 @@ impl Column {
             return None;
         }
         let text = fold(&text.chars().take(SAMPLE_LENGTH).collect::<String>());
-        let found = self
-            .explained
-            .iter()
-            .find(|(value, _)| value == text.trim());
+        let found = self.explained.iter().find(|(value, _)| value == text.trim());
         found.map(|(_, word)| *word)
     }
 
@@ -224,17 +218,11 @@ impl Column {
             && self.kind != Kind::Status
             && !is_about_messages
             && !has_subscriptions;
-        Some(if is_labels {
-            Kind::Labels
-        } else {
-            Kind::Status
-        })
+        Some(if is_labels { Kind::Labels } else { Kind::Status })
     }
 
     fn has_text(&self, stem: &str) -> bool {
-        self.samples
-            .iter()
-            .any(|sample| fold(&sample.text).contains(stem))
+        self.samples.iter().any(|sample| fold(&sample.text).contains(stem))
     }
 
     /// Whether the values are subscriber statuses, such as "active" and "bounced", rather than a voucher's "valid" and
@@ -249,9 +237,7 @@ impl Column {
 
     /// What the values seen so far say.
     pub fn statements(&self) -> impl Iterator<Item = Statement> {
-        self.samples
-            .iter()
-            .filter_map(|sample| self.statement(self.reading?, sample.word))
+        self.samples.iter().filter_map(|sample| self.statement(self.reading?, sample.word))
     }
 
     /// What a cell says; `None` if it is not understood.
@@ -263,9 +249,7 @@ impl Column {
             Some(Word::Subscribed) => return Some(Statement::Consent),
             Some(word) => word,
             None if reading == Kind::Event => return Some(Statement::Nothing),
-            None => self
-                .sample(text)
-                .map_or_else(|| Word::of(text), |sample| sample.word),
+            None => self.sample(text).map_or_else(|| Word::of(text), |sample| sample.word),
         };
         self.statement(reading, word)
     }
@@ -309,10 +293,7 @@ impl Column {
     }
 
     pub fn unknown_values(&self) -> Vec<String> {
-        self.unknown()
-            .take(SAMPLES)
-            .map(|sample| sample.text.clone())
-            .collect()
+        self.unknown().take(SAMPLES).map(|sample| sample.text.clone()).collect()
     }
 
     pub fn question(&self) -> Option<String> {
@@ -322,18 +303,13 @@ impl Column {
             true => self.doubt.clone()?,
             false => format!("the meaning of {} is not clear", values.join(", ")),
         };
-        Some(format!(
-            "column {:?} looks like consent, but {problem}",
-            self.name
-        ))
+        Some(format!("column {:?} looks like consent, but {problem}", self.name))
     }
 
     /// The name of an event that sounds like an opt-out, but is not read as one.
     pub fn unread_opt_out(&self) -> Option<&str> {
-        let mut samples = self
-            .samples
-            .iter()
-            .filter(|_| self.kind == Kind::Event && !self.is_answered);
+        let mut samples =
+            self.samples.iter().filter(|_| self.kind == Kind::Event && !self.is_answered);
         let found = samples.find(|sample| sample.word.reason() == Some(Unsubscribed));
         found.map(|sample| sample.text.as_str())
     }

@@ -195,10 +195,7 @@ impl Terms {
     }
 
     fn channel(&self) -> Channel {
-        match (
-            self.any(&[Term::Email]),
-            self.any(&[Term::Phone, Term::Call]),
-        ) {
+        match (self.any(&[Term::Email]), self.any(&[Term::Phone, Term::Call])) {
             (true, false) => Channel::Email,
             (false, true) => Channel::Phone,
             _ => Channel::All,
@@ -248,10 +245,7 @@ impl Terms {
     /// Classifies a heading that has an explicit word such as "consent" or "unsubscribed".
     fn stated(&self) -> Kind {
         use Term::*;
-        let (is_out, is_in) = (
-            self.any(&[Unsubscribe, OptOut]),
-            self.any(&[OptIn, Subscribed]),
-        );
+        let (is_out, is_in) = (self.any(&[Unsubscribe, OptOut]), self.any(&[OptIn, Subscribed]));
         // An unknown word can reverse an opt-in, as in "Email consent missing".
         let has_other_subject =
             self.any(&[Unknown]) && (is_in || !(self.names_messages() || self.any(&[Unsubscribe])));
@@ -311,10 +305,7 @@ impl Terms {
         if self.any(&[Unknown, Business, Detail, Event]) {
             let is_request = self.any(&[Marketing])
                 || matches!(self.0[0], Not | Allow)
-                || self
-                    .0
-                    .windows(2)
-                    .any(|pair| matches!(pair, [Not, Contact | Email]))
+                || self.0.windows(2).any(|pair| matches!(pair, [Not, Contact | Email]))
                 || self.any(&[Allow]) && file != FileKind::Events;
             let is_preference = self.any(&[Preference]) && self.any(&[Marketing]);
             return ((has_verb && is_request) || is_preference).then_some(Kind::Unclear);
@@ -357,11 +348,7 @@ impl Terms {
                         || self.0 == [Deny]
                 }
             };
-            if is_hint && !self.any(&[Activity]) {
-                Kind::Possible
-            } else {
-                Kind::Plain
-            }
+            if is_hint && !self.any(&[Activity]) { Kind::Possible } else { Kind::Plain }
         } else if self.only(&[Status, Subscription, Contact, Email, Phone]) {
             Kind::Status
         } else {
@@ -409,8 +396,7 @@ fn compound(word: &str) -> Option<Vec<Term>> {
                 | Status
         )
     };
-    from.swap_remove(0)
-        .filter(|terms| terms.iter().any(is_telling))
+    from.swap_remove(0).filter(|terms| terms.iter().any(is_telling))
 }
 
 /// Reads a word such as `werbeeinwilligung` or `einwilligungsdatum` by the stems in it.
@@ -425,11 +411,7 @@ fn stems(word: &str) -> Vec<Term> {
         let is_consent =
             ["optout", "consent"].iter().any(|stem| word.contains(stem)) || word.ends_with("optin");
         // Claiming both directions makes the heading unclear, so that the user is asked.
-        return if is_consent {
-            vec![Term::OptIn, Term::OptOut]
-        } else {
-            vec![Term::Unknown]
-        };
+        return if is_consent { vec![Term::OptIn, Term::OptOut] } else { vec![Term::Unknown] };
     }
     let endings = [
         ("datum", Term::Time),
@@ -437,15 +419,9 @@ fn stems(word: &str) -> Vec<Term> {
         ("link", Term::Never),
         ("url", Term::Never),
     ];
-    found.extend(
-        endings
-            .iter()
-            .filter(|(end, _)| word.ends_with(end))
-            .map(|(_, term)| *term),
-    );
-    let is_negated = ["kein", "nicht", "ohne", "geen", "не", "不", "未"]
-        .iter()
-        .any(|not| word.starts_with(not));
+    found.extend(endings.iter().filter(|(end, _)| word.ends_with(end)).map(|(_, term)| *term));
+    let is_negated =
+        ["kein", "nicht", "ohne", "geen", "не", "不", "未"].iter().any(|not| word.starts_with(not));
     found.extend(is_negated.then_some(Term::Not));
     found
 }

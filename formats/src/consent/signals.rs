@@ -88,10 +88,7 @@ pub(crate) enum Mark {
 
 impl SignalConsent {
     pub(crate) fn new(answers: &[String]) -> Result<SignalConsent, String> {
-        let state = State {
-            answers: ConsentAnswers::parse(answers)?,
-            ..State::default()
-        };
+        let state = State { answers: ConsentAnswers::parse(answers)?, ..State::default() };
         Ok(SignalConsent(Arc::new(Mutex::new(state))))
     }
 
@@ -171,19 +168,12 @@ impl SignalConsent {
                 unlisted: None,
             });
         }
-        FileConsent {
-            shared: self.clone(),
-            file,
-        }
+        FileConsent { shared: self.clone(), file }
     }
 
     pub(crate) fn columns(&self) -> Vec<ConsentColumn> {
         let state = self.state();
-        state
-            .files
-            .iter()
-            .flat_map(|file| file.reader.columns())
-            .collect()
+        state.files.iter().flat_map(|file| file.reader.columns()).collect()
     }
 
     /// Notes that every file was read to its end, and that the server has answered for every opt-out.
@@ -210,9 +200,7 @@ impl SignalConsent {
 
     /// Removes and returns up to `most` signals that opt customers out.
     pub fn take_opt_outs(&self, most: usize) -> Vec<Signal> {
-        let State {
-            opt_outs, source, ..
-        } = &mut *self.state();
+        let State { opt_outs, source, .. } = &mut *self.state();
         let taken = std::iter::from_fn(|| opt_outs.pop_first()).take(most);
         let signals = taken.map(|(identifiers, (time, id))| {
             let signal = Signal::with_id(OPTED_OUT, id).source(source.as_str());
@@ -267,22 +255,15 @@ impl FileConsent {
             return Ok(Mark::Unchanged);
         }
         let verdict = file.reader.verdict(cell);
-        let opts_out = verdict
-            .refusals(Channel::Email)
-            .any(|refusal| !refusal.is_email_bounce());
-        let refusals = || {
-            verdict
-                .refusals(Channel::Email)
-                .chain(verdict.refusals(Channel::Phone))
-        };
+        let opts_out = verdict.refusals(Channel::Email).any(|refusal| !refusal.is_email_bounce());
+        let refusals = || verdict.refusals(Channel::Email).chain(verdict.refusals(Channel::Phone));
         if let Some(first) = refusals().next().filter(|_| file.pass != Pass::Mark) {
             *file.refusals.entry(first.column).or_default() += 1;
             let subject = subject();
             // The row may be dated by the customer's signup, long before they opted out.
             let dates = refusals().filter_map(|refusal| latest_time(cell(refusal.column)));
-            let dates = dates
-                .filter(|date| *date < Timestamp::now())
-                .map(|date| date.as_microsecond());
+            let dates =
+                dates.filter(|date| *date < Timestamp::now()).map(|date| date.as_microsecond());
             let time = dates.fold(subject.time.unwrap_or(NOW), i64::max);
             for key in file.entries(&verdict, opts_out, line, &cell) {
                 let latest = state.suppressions.entry(key).or_insert(time);
@@ -290,14 +271,9 @@ impl FileConsent {
             }
             if opts_out && !subject.identifiers.is_empty() {
                 let customer = subject.identifiers.into_iter().map(|i| (i.name, i.value));
-                let id = format!(
-                    "opt-out-{}",
-                    names::hash(&format!("{}\n{time}", subject.id))
-                );
-                let latest = state
-                    .opt_outs
-                    .entry(customer.collect())
-                    .or_insert((i64::MIN, String::new()));
+                let id = format!("opt-out-{}", names::hash(&format!("{}\n{time}", subject.id)));
+                let latest =
+                    state.opt_outs.entry(customer.collect()).or_insert((i64::MIN, String::new()));
                 if time > latest.0 {
                     *latest = (time, id);
                 }
@@ -307,10 +283,8 @@ impl FileConsent {
         if file.pass == Pass::Single {
             file.reader.check_questions()?;
         }
-        let is_mapped = verdict
-            .0
-            .iter()
-            .any(|finding| file.reader.columns[finding.column].is_validated);
+        let is_mapped =
+            verdict.0.iter().any(|finding| file.reader.columns[finding.column].is_validated);
         Ok(match (opts_out, is_mapped) {
             (true, _) => Mark::OptedOut,
             (false, true) => Mark::NotOptedOut,
@@ -321,10 +295,7 @@ impl FileConsent {
 
 impl File {
     fn has_consent(&self) -> bool {
-        self.reader
-            .columns
-            .iter()
-            .any(|column| column.reading.is_some())
+        self.reader.columns.iter().any(|column| column.reading.is_some())
     }
 
     /// Puts a row's cells in the order of the reader's columns, and observes them if this pass does that.
@@ -337,11 +308,7 @@ impl File {
         let mut cells = vec![None; self.reader.columns.len()];
         for (position, (name, text)) in named.enumerate() {
             let is_free = |index: &usize| cells[*index].is_none();
-            let in_place = self
-                .reader
-                .columns
-                .get(position)
-                .filter(|column| column.name == name);
+            let in_place = self.reader.columns.get(position).filter(|column| column.name == name);
             let known = in_place.map(|_| position).filter(is_free);
             let index =
                 match known.or_else(|| self.indices.get(name)?.iter().copied().find(is_free)) {
@@ -366,15 +333,10 @@ impl File {
 
     fn add_column(&mut self, mapping: &Mapping, name: &str) {
         let is_this = |field: &str| {
-            let path = field
-                .strip_prefix('/')
-                .map(|pointer| pointer.replace('/', "."));
+            let path = field.strip_prefix('/').map(|pointer| pointer.replace('/', "."));
             path.as_deref().unwrap_or(field).to_lowercase() == name.to_lowercase()
         };
-        let identifier = mapping
-            .customer
-            .iter()
-            .find(|identifier| is_this(&identifier.value));
+        let identifier = mapping.customer.iter().find(|identifier| is_this(&identifier.value));
         let role = if mapping.kind.as_deref().is_some_and(is_this) {
             Some(Kind::Event)
         } else {
@@ -382,18 +344,13 @@ impl File {
                 .then_some(Kind::Unrelated)
         };
         let mut column = Column::new(name, role, FileKind::Events, &self.reader.answers);
-        let is_flag = name
-            .rsplit('.')
-            .next()
-            .is_some_and(|last| last.eq_ignore_ascii_case(UNSUBSCRIBED));
+        let is_flag =
+            name.rsplit('.').next().is_some_and(|last| last.eq_ignore_ascii_case(UNSUBSCRIBED));
         column.is_validated = is_flag && mapping.attributes.iter().any(|field| is_this(field));
         let index = self.reader.columns.len();
         let channel = identifier.and_then(|identifier| address_channel(&identifier.name));
-        self.addresses.extend(
-            channel
-                .or_else(|| address_channel(name))
-                .map(|channel| (index, channel)),
-        );
+        self.addresses
+            .extend(channel.or_else(|| address_channel(name)).map(|channel| (index, channel)));
         self.indices.entry(name.to_owned()).or_default().push(index);
         self.reader.columns.push(column);
     }
@@ -409,13 +366,10 @@ impl File {
         let failures = verdict
             .refusals(Channel::Email)
             .filter(|r| r.reason() != SuppressionReason::Unsubscribed);
-        let by_phone = verdict
-            .refusals(Channel::Phone)
-            .filter(|r| r.channel == Channel::Phone);
+        let by_phone = verdict.refusals(Channel::Phone).filter(|r| r.channel == Channel::Phone);
         let mut entries = Vec::new();
-        for (refusal, channel) in failures
-            .map(|r| (r, Channel::Email))
-            .chain(by_phone.map(|r| (r, Channel::Phone)))
+        for (refusal, channel) in
+            failures.map(|r| (r, Channel::Email)).chain(by_phone.map(|r| (r, Channel::Phone)))
         {
             let columns = self.addresses.iter().filter(|(_, of)| *of == channel);
             let cells = Vec::from_iter(columns.map(|(column, _)| cell(*column)));
@@ -428,9 +382,7 @@ impl File {
                     _ => Vec::from_iter(text.contains('@').then(|| (*text).to_owned())),
                 };
                 entries.extend(
-                    addresses
-                        .into_iter()
-                        .map(|address| (address, i32::from(refusal.reason()))),
+                    addresses.into_iter().map(|address| (address, i32::from(refusal.reason()))),
                 );
             }
             let is_explicit = refusal.is_explicit();
@@ -451,16 +403,8 @@ impl File {
     fn notes(&self) -> Vec<String> {
         let counts = self.refusals.iter().map(|(column, rows)| {
             let Column { name, channel, .. } = &self.reader.columns[*column];
-            let messages = if *channel == Channel::Phone {
-                "phone messages"
-            } else {
-                "messages"
-            };
-            let rows = if *rows == 1 {
-                "1 row".to_owned()
-            } else {
-                format!("{rows} rows")
-            };
+            let messages = if *channel == Channel::Phone { "phone messages" } else { "messages" };
+            let rows = if *rows == 1 { "1 row".to_owned() } else { format!("{rows} rows") };
             format!("column {name:?} is read as consent, and stops {messages} for {rows}")
         });
         let unlisted = self.unlisted.map(|(rows, line)| {
@@ -477,10 +421,7 @@ impl Mark {
         }
         let mut attributes: Map<String, Value> =
             serde_json::from_slice(&signal.wire.attributes).unwrap_or_default();
-        let name = attributes
-            .keys()
-            .find(|name| name.eq_ignore_ascii_case(UNSUBSCRIBED))
-            .cloned();
+        let name = attributes.keys().find(|name| name.eq_ignore_ascii_case(UNSUBSCRIBED)).cloned();
         if name.is_some() || self == Mark::OptedOut {
             attributes.insert(
                 name.unwrap_or_else(|| UNSUBSCRIBED.to_owned()),

@@ -77,15 +77,8 @@ const VOCABULARY: &[(Word, &str)] = &[
     (Word::Cancelled, "canceled cancelled"),
 ];
 
-const MENTIONS: [&str; 7] = [
-    "unsubscrib",
-    "optout",
-    "optedout",
-    "donotcontact",
-    "donotemail",
-    "dontcontact",
-    "dontemail",
-];
+const MENTIONS: [&str; 7] =
+    ["unsubscrib", "optout", "optedout", "donotcontact", "donotemail", "dontcontact", "dontemail"];
 
 static WORDS: LazyLock<HashMap<&str, Word>> = LazyLock::new(|| {
     let groups = VOCABULARY.iter();
@@ -110,10 +103,7 @@ impl Word {
             return Word::Unknown;
         }
         // Databases write these dates for "never".
-        if ["0000-00-00", "0001-01-01", "1970-01-01"]
-            .iter()
-            .any(|zero| text.starts_with(zero))
-        {
+        if ["0000-00-00", "0001-01-01", "1970-01-01"].iter().any(|zero| text.starts_with(zero)) {
             return Word::Blank;
         }
         if is_date(text) {
@@ -121,9 +111,7 @@ impl Word {
         }
         let in_list = || {
             // In `{"unsubscribed": false}`, the word is only a key.
-            let items = text
-                .split([',', ';', '|'])
-                .filter_map(|item| item.rsplit("\":").next());
+            let items = text.split([',', ';', '|']).filter_map(|item| item.rsplit("\":").next());
             items.filter_map(known).find(|word| word.reason().is_some())
         };
         let is_list = text.contains([',', ';', '|', '[']);
@@ -133,12 +121,8 @@ impl Word {
                 && !text.contains('@')
                 && !text.contains("://")
         };
-        let word = WORDS
-            .get(squashed.as_str())
-            .copied()
-            .or_else(|| is_list.then(in_list)?);
-        word.or_else(|| is_mention().then_some(Word::Mention))
-            .unwrap_or(Word::Unknown)
+        let word = WORDS.get(squashed.as_str()).copied().or_else(|| is_list.then(in_list)?);
+        word.or_else(|| is_mention().then_some(Word::Mention)).unwrap_or(Word::Unknown)
     }
 
     /// The suppression reason that this word implies, if any.
@@ -156,21 +140,15 @@ impl Word {
 pub(super) fn may_be_unsubscribed(text: &str) -> bool {
     fn start(text: &str) -> u32 {
         let letters = text.bytes().filter(u8::is_ascii_alphanumeric).take(4);
-        letters.fold(0, |start, b| {
-            (start << 8) | u32::from(b.to_ascii_lowercase())
-        })
+        letters.fold(0, |start, b| (start << 8) | u32::from(b.to_ascii_lowercase()))
     }
     static STARTS: LazyLock<Vec<u32>> = LazyLock::new(|| {
-        let words = WORDS
-            .iter()
-            .filter(|(_, word)| **word == Word::Unsubscribed);
+        let words = WORDS.iter().filter(|(_, word)| **word == Word::Unsubscribed);
         words.map(|(text, _)| start(text)).collect()
     });
     !text.is_ascii()
         || text.contains('"')
-        || text
-            .split([',', ';', '|'])
-            .any(|item| STARTS.contains(&start(item)))
+        || text.split([',', ';', '|']).any(|item| STARTS.contains(&start(item)))
 }
 
 fn known(text: &str) -> Option<Word> {
@@ -179,10 +157,8 @@ fn known(text: &str) -> Option<Word> {
 
 fn is_date(text: &str) -> bool {
     let digits = text.bytes().filter(u8::is_ascii_digit).count();
-    let is_numeric = || {
-        text.bytes()
-            .all(|b| matches!(b, b'0'..=b'9' | b' ' | b'+'..=b'/' | b':' | b'T' | b'Z'))
-    };
+    let is_numeric =
+        || text.bytes().all(|b| matches!(b, b'0'..=b'9' | b' ' | b'+'..=b'/' | b':' | b'T' | b'Z'));
     let is_short_date = digits == DATE_DIGITS - 1 && text.matches(['/', '.']).count() == 2;
     (digits >= DATE_DIGITS || is_short_date) && (is_numeric() || latest_time(text).is_some())
 }
@@ -191,11 +167,8 @@ fn is_date(text: &str) -> bool {
 /// cannot override an opt-out.
 pub(crate) fn latest_time(text: &str) -> Option<Timestamp> {
     let readings = [DateOrder::Day, DateOrder::Month].map(|order| {
-        let mapping = Mapping {
-            zone: Some(TimeZone::UTC),
-            date_order: Some(order),
-            ..Mapping::default()
-        };
+        let mapping =
+            Mapping { zone: Some(TimeZone::UTC), date_order: Some(order), ..Mapping::default() };
         mapping.time("", text).ok()
     });
     readings.into_iter().flatten().max()

@@ -52,15 +52,11 @@ impl CsvRows {
 
     pub fn use_numbers(&mut self, found: &NumberColumns) {
         for field in &mut self.columns.data {
-            let column = found
-                .columns
-                .iter()
-                .find(|(index, _)| *index == field.column);
+            let column = found.columns.iter().find(|(index, _)| *index == field.column);
             field.decimal_comma = column.map(|(_, comma)| *comma);
         }
         if let Some(names) = &found.names {
-            self.notes
-                .add_routine("these columns are read as numbers", names.clone());
+            self.notes.add_routine("these columns are read as numbers", names.clone());
         }
         found.notes.iter().for_each(|note| self.notes.add(note));
     }
@@ -68,7 +64,6 @@ impl CsvRows {
     /// Whether [`CsvRows::use_numbers`] made the column with this heading a number column.
     pub fn is_number(&self, heading: &str) -> bool {
         let Columns { data, names, .. } = &self.columns;
-        data.iter()
-            .any(|field| field.decimal_comma.is_some() && names[field.column] == heading)
+        data.iter().any(|field| field.decimal_comma.is_some() && names[field.column] == heading)
     }
 }

@@ -7,16 +7,8 @@ use base64::prelude::BASE64_STANDARD_NO_PAD;
 use sojourn_journey::expr::{DecodeError, Decoder};
 use sojourn_journey::value::Value;
 
-pub(super) static DECODERS: [Decoder; 2] = [
-    Decoder {
-        name: "json",
-        decode: json,
-    },
-    Decoder {
-        name: "base64",
-        decode: base64,
-    },
-];
+pub(super) static DECODERS: [Decoder; 2] =
+    [Decoder { name: "json", decode: json }, Decoder { name: "base64", decode: base64 }];
 
 fn json(text: &[u8]) -> Result<Value, DecodeError> {
     parse(text).map_err(|error| {

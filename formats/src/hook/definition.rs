@@ -22,18 +22,8 @@ const EXPRESSIONS: usize = 200;
 /// The variable that holds the current event in expressions.
 pub(super) const ITEM: &str = "item";
 /// The names that every expression can read.
-pub(super) const REQUEST_NAMES: [&str; 10] = [
-    "body",
-    "raw",
-    "headers",
-    "pairs",
-    "query",
-    "url",
-    "path",
-    "method",
-    "params",
-    "query_params",
-];
+pub(super) const REQUEST_NAMES: [&str; 10] =
+    ["body", "raw", "headers", "pairs", "query", "url", "path", "method", "params", "query_params"];
 const KEYS: [&str; 21] = [
     "verify",
     "methods",
@@ -60,12 +50,7 @@ const KEYS: [&str; 21] = [
 const METHODS: [&str; 5] = ["POST", "PUT", "PATCH", "DELETE", "GET"];
 /// The media types allowed in a custom response. Given the headers that the server adds, browsers run none of them as a page
 /// on the console's origin.
-const REPLY_TYPES: [&str; 4] = [
-    "text/plain",
-    "application/json",
-    "text/xml",
-    "application/xml",
-];
+const REPLY_TYPES: [&str; 4] = ["text/plain", "application/json", "text/xml", "application/xml"];
 
 /// Alternative expressions, tried in order until one yields a value.
 pub(super) type Choice = Vec<Expression>;
@@ -149,11 +134,7 @@ impl Definition {
             ));
         }
         let node = document::read(text).map_err(|e| format!("line {}: {}", e.line, e.message))?;
-        let root = Entry {
-            node: &node,
-            path: String::new(),
-            parsed: &Parsed::default(),
-        };
+        let root = Entry { node: &node, path: String::new(), parsed: &Parsed::default() };
         root.only(&KEYS)?;
         let each = root.optional("each", each::parse)?;
         root.declare(ITEM);
@@ -175,9 +156,8 @@ impl Definition {
             each.map(|method| method.one_of(&METHODS)).collect()
         })?;
         let omit = root.optional("omit", |omit| omit.list().iter().map(Entry::text).collect())?;
-        let trim_to = root.optional("trim_to", |names| {
-            names.list().iter().map(Entry::text).collect()
-        })?;
+        let trim_to =
+            root.optional("trim_to", |names| names.list().iter().map(Entry::text).collect())?;
         let add = root.optional("add", |entry| entry.named(EXPRESSIONS))?;
         let attributes = root.optional("attributes", |entry| entry.named(ATTRIBUTES))?;
         let has_rule_list = (root.get("suppress"))
@@ -314,11 +294,7 @@ impl<'a> Entry<'a> {
 
     pub(super) fn child(&self, key: &str, node: &'a Node) -> Entry<'a> {
         let path = format!("{}.{key}", self.path);
-        Entry {
-            node,
-            path: path.trim_matches('.').to_owned(),
-            parsed: self.parsed,
-        }
+        Entry { node, path: path.trim_matches('.').to_owned(), parsed: self.parsed }
     }
 
     pub(super) fn is_map(&self) -> bool {
@@ -424,9 +400,7 @@ impl<'a> Entry<'a> {
         let hint = format!("for literal text, write '\"{text}\"'");
         let expression = Expression::parse_with(&text, &DECODERS)
             .map_err(|refused| self.error(&refused.message))?;
-        parsed
-            .decodes
-            .set(parsed.decodes.get() || expression.decodes());
+        parsed.decodes.set(parsed.decodes.get() || expression.decodes());
         let levels = parsed.levels.borrow();
         let mut known: Vec<&str> = match extra {
             Some(ITEM) => levels.iter().map(String::as_str).collect(),

@@ -46,11 +46,7 @@ fn pairs(header: &str) -> Value {
         list.push(Value::String(value.trim().to_owned()));
     }
     let lists = lists.into_iter();
-    Value::Map(
-        lists
-            .map(|(name, list)| (name, Value::List(list)))
-            .collect(),
-    )
+    Value::Map(lists.map(|(name, list)| (name, Value::List(list))).collect())
 }
 
 fn hide(value: &mut Value, secrets: &[String]) {
@@ -137,11 +133,7 @@ impl Scope {
         if let Some(extra) = extra {
             bindings.push(extra);
         }
-        Reader {
-            base,
-            bindings,
-            budget: None,
-        }
+        Reader { base, bindings, budget: None }
     }
 }
 
@@ -152,10 +144,9 @@ pub(super) fn sources(choice: &[Expression]) -> String {
 
 pub(super) fn scalar(key: &str, value: &Value) -> Result<String, String> {
     match value {
-        Value::List(_) | Value::Map(_) => Err(format!(
-            "{key}: expected text or a number, found {}",
-            value.kind()
-        )),
+        Value::List(_) | Value::Map(_) => {
+            Err(format!("{key}: expected text or a number, found {}", value.kind()))
+        }
         other => Ok(other.to_text().trim().to_owned()),
     }
 }
@@ -198,10 +189,7 @@ impl Definition {
         let mut items = Items::new(!self.each.is_empty());
         items.follows_addresses = self.suppress.iter().any(|r| r.channel == Some("email"));
         let (budget, signal_budget) = (Budget::new(), Budget::new());
-        let request = Reader {
-            budget: Some(&budget),
-            ..scope.reader(REQUEST_BUDGET, None)
-        };
+        let request = Reader { budget: Some(&budget), ..scope.reader(REQUEST_BUDGET, None) };
         each::walk(&self.each, &request, body, &mut |reader, item| {
             let reader = match (reader, budget.take_exceeded()) {
                 (_, Some(why)) => return items.push_exceeded(why, Vec::new(), &item.to_json()),
@@ -220,11 +208,7 @@ impl Definition {
             };
             // A list of rules also applies to events that `where` ignores. A single rule does not, because existing
             // documents rely on `where` to restrict it, for example to signed fields.
-            for rule in self
-                .suppress
-                .iter()
-                .filter(|_| self.has_rule_list || !is_ignored)
-            {
+            for rule in self.suppress.iter().filter(|_| self.has_rule_list || !is_ignored) {
                 match self.apply(rule, reader, &signal, event.as_mut().ok()) {
                     Ok(opt_out) => opt_outs.extend(opt_out),
                     Err(why) => event = event.and(Err(Skip::Invalid(why))),
@@ -284,9 +268,7 @@ impl Definition {
                 tried.collect::<Vec<_>>().join(", ")
             )));
         }
-        let mut event = self
-            .content(reader, item, fallback_id)
-            .map_err(Skip::Invalid)?;
+        let mut event = self.content(reader, item, fallback_id).map_err(Skip::Invalid)?;
         event.signal.source = super::source(name);
         event.person = self.person(reader, &identifiers).map_err(Skip::Invalid)?;
         event.signal.identifiers = identifiers;

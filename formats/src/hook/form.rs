@@ -108,9 +108,7 @@ pub(super) fn multipart(body: &[u8], content_type: &str) -> Result<Fields, Unrea
 
 /// The names and values of the text fields, sorted and joined, as Twilio and Zoho sign them.
 pub(super) fn joined(fields: &Fields) -> String {
-    let texts = fields
-        .iter()
-        .filter_map(|(name, value)| Some([name.as_str(), value.as_str()?]));
+    let texts = fields.iter().filter_map(|(name, value)| Some([name.as_str(), value.as_str()?]));
     let mut pairs: Vec<[&str; 2]> = texts.collect();
     pairs.sort_unstable();
     pairs.dedup();

@@ -28,12 +28,8 @@ pub enum Reason {
 }
 
 impl Reason {
-    pub(super) const ALL: [Reason; 4] = [
-        Reason::Unsubscribed,
-        Reason::HardBounce,
-        Reason::Complaint,
-        Reason::Deleted,
-    ];
+    pub(super) const ALL: [Reason; 4] =
+        [Reason::Unsubscribed, Reason::HardBounce, Reason::Complaint, Reason::Deleted];
 
     /// Its name in a hook document.
     pub fn name(self) -> &'static str {
@@ -177,14 +173,8 @@ mod tests {
         for (json, expected) in [
             (r#"{"smtp-id":"<1@shop.example>"}"#, true),
             (r#"{"headers":{"message-id":"1@shop.example"}}"#, true),
-            (
-                r#"{"Message":"[{\"name\":\"Message-ID\",\"value\":\"<1@x>\"}]"}"#,
-                true,
-            ),
-            (
-                r#"{"MessageID":"883953f4-6105","To":"a@example.org"}"#,
-                false,
-            ),
+            (r#"{"Message":"[{\"name\":\"Message-ID\",\"value\":\"<1@x>\"}]"}"#, true),
+            (r#"{"MessageID":"883953f4-6105","To":"a@example.org"}"#, false),
             (r#"{"message_id":"","to":"a@example.org"}"#, false),
             (r#"{"message_id":null,"to":"a@example.org"}"#, false),
         ] {

@@ -49,15 +49,7 @@ pub(super) struct Rule {
 
 impl Rule {
     pub fn parse(entry: &Entry<'_>, customer: &[(String, Choice)]) -> Result<Rule, String> {
-        entry.only(&[
-            "identifier",
-            "same",
-            "duplicates",
-            "email",
-            "copied",
-            "as_of",
-            "lead",
-        ])?;
+        entry.only(&["identifier", "same", "duplicates", "email", "copied", "as_of", "lead"])?;
         let (named, item) = (entry.required("identifier")?, Some(ITEM));
         let identifier = named.text()?;
         if ADDRESSES.contains(&identifier.as_str())
@@ -87,18 +79,12 @@ impl Rule {
     ) -> Result<Vec<Identifier>, String> {
         let mut ids = Vec::new();
         for expression in all.chunks(1) {
-            for value in reader
-                .first(key, expression)?
-                .into_iter()
-                .flat_map(into_list)
-            {
+            for value in reader.first(key, expression)?.into_iter().flat_map(into_list) {
                 let id =
                     usable(&self.identifier, &scalar(key, &value)?).filter(|id| !ids.contains(id));
                 ids.extend(id);
                 if ids.len() > CUSTOMER_IDENTIFIERS {
-                    return Err(format!(
-                        "{key}: expected at most {CUSTOMER_IDENTIFIERS} IDs"
-                    ));
+                    return Err(format!("{key}: expected at most {CUSTOMER_IDENTIFIERS} IDs"));
                 }
             }
         }
@@ -107,9 +93,7 @@ impl Rule {
 }
 
 fn usable(name: &str, value: &str) -> Option<Identifier> {
-    Identifier::new(name, value)
-        .ok()
-        .filter(|_| !is_placeholder(name, value))
+    Identifier::new(name, value).ok().filter(|_| !is_placeholder(name, value))
 }
 
 impl Definition {

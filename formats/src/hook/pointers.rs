@@ -74,10 +74,7 @@ pub fn pointer_items(
 fn signal_type(hook: &v1::Hook, body: &RawValue) -> Result<String, RowError> {
     match hook.type_at.as_str() {
         "" => Ok(hook.r#type.clone()),
-        at => names::live_type(
-            at,
-            format!("{}{}", hook.r#type, text(body, at, "the type")?),
-        ),
+        at => names::live_type(at, format!("{}{}", hook.r#type, text(body, at, "the type")?)),
     }
 }
 
@@ -98,10 +95,7 @@ fn opt_out(hook: &v1::Hook, body: &RawValue) -> Option<OptOut> {
 
 /// Whether the hook reads its customer from a list's first element (`/0/…`) although the second element has one too.
 fn has_more_events(hook: &v1::Hook, list: &RawValue) -> bool {
-    let below_first = hook
-        .customer
-        .iter()
-        .filter_map(|i| i.value.strip_prefix("/0/"));
+    let below_first = hook.customer.iter().filter_map(|i| i.value.strip_prefix("/0/"));
     let mut below_second = below_first.map(|rest| format!("/1/{rest}"));
     below_second.any(|at| json::pointer(list, &at).is_some())
 }
@@ -214,9 +208,7 @@ fn text(body: &RawValue, at: &str, what: &str) -> Result<String, RowError> {
 
 fn time(hook: &v1::Hook, body: &RawValue, at: &str) -> Result<i64, RowError> {
     let zone = Some(hook.time_zone.as_str()).filter(|name| !name.is_empty());
-    let zone = zone
-        .map(sojourn_journey::reading::zone_or_offset)
-        .transpose();
+    let zone = zone.map(sojourn_journey::reading::zone_or_offset).transpose();
     let zone = zone.map_err(|why| RowError::new(at, why))?;
     read_time(at, &text(body, at, "a time")?, zone)
 }
@@ -227,10 +219,7 @@ mod tests {
     use serde_json::json;
 
     fn at(name: &str, value: &str) -> v1::Identifier {
-        v1::Identifier {
-            name: name.into(),
-            value: value.into(),
-        }
+        v1::Identifier { name: name.into(), value: value.into() }
     }
 
     #[test]
@@ -258,10 +247,7 @@ mod tests {
         });
         let read = |body: &Value| hook_signal(&hook, body.to_string().as_bytes(), "x");
         let signal = read(&body).expect("a signal");
-        assert_eq!(
-            (signal.id.as_str(), signal.r#type.as_str()),
-            ("17", "pay.order_created")
-        );
+        assert_eq!((signal.id.as_str(), signal.r#type.as_str()), ("17", "pay.order_created"));
         assert_eq!(signal.identifiers, [at("email", "ann@example.org")]);
         assert_eq!(signal.attributes, r#"{"name":"Ann"}"#);
         assert_eq!(signal.time, Some(1_767_603_600_000_000));
@@ -279,10 +265,7 @@ mod tests {
         let mut without = body.clone();
         without["data"]["attributes"]["user_email"] = Value::Null;
         let error = read(&without).expect_err("no customer").to_string();
-        assert!(
-            error.contains("/data/attributes/user_email") && error.contains("null"),
-            "{error}"
-        );
+        assert!(error.contains("/data/attributes/user_email") && error.contains("null"), "{error}");
     }
 
     #[test]
@@ -293,9 +276,6 @@ mod tests {
             ..v1::Hook::default()
         };
         let signal = hook_signal(&hook, b"[7, 8]", "x").expect("a signal");
-        assert_eq!(
-            (signal.id.as_str(), &signal.data[..]),
-            ("x", &br#"{"body":[7,8]}"#[..])
-        );
+        assert_eq!((signal.id.as_str(), &signal.data[..]), ("x", &br#"{"body":[7,8]}"#[..]));
     }
 }

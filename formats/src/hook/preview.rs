@@ -52,10 +52,7 @@ pub fn check_unaddressed(
     mut signal: v1::Signal,
     check: impl FnOnce(v1::Signal) -> Result<v1::Signal, String>,
 ) -> Result<v1::Signal, String> {
-    signal.identifiers = vec![v1::Identifier {
-        name: "id".to_owned(),
-        value: "anyone".to_owned(),
-    }];
+    signal.identifiers = vec![v1::Identifier { name: "id".to_owned(), value: "anyone".to_owned() }];
     let mut signal = check(signal)?;
     signal.identifiers.clear();
     Ok(signal)
@@ -73,11 +70,7 @@ pub fn event(
         event.notes.extend(event.links.iter().map(Link::to_string));
         let merge = event.person.as_ref().filter(|person| person.is_merge());
         event.notes.extend(merge.map(|person| {
-            let ids = person
-                .duplicates
-                .iter()
-                .chain(&person.same)
-                .map(ToString::to_string);
+            let ids = person.duplicates.iter().chain(&person.same).map(ToString::to_string);
             format!("merges {}", Vec::from_iter(ids).join(", "))
         }));
         let signal = match &event.about {

@@ -17,8 +17,7 @@ const VALUE_CHARS: usize = 5_000;
 fn is_address(text: &str) -> bool {
     let has_words = |part: &str, symbols: &str| {
         let is_allowed = |c: char| c.is_alphanumeric() || symbols.contains(c);
-        part.split('.')
-            .all(|word| !word.is_empty() && word.chars().all(is_allowed))
+        part.split('.').all(|word| !word.is_empty() && word.chars().all(is_allowed))
     };
     text.split_once('@').is_some_and(|(local, domain)| {
         has_words(local, "#$&'*+-/=?^_~") && has_words(domain, "-") && domain.contains('.')
@@ -37,9 +36,7 @@ pub fn items(hook: &v1::Hook, request: &Request, id: &str) -> Result<Items, Unre
     let address = given.get(EMAIL).map(Value::to_text).unwrap_or_default();
     let customer = Identifier::new(EMAIL, address.trim()).ok();
     let Some(Identifier { name, value }) = customer.filter(|key| is_address(&key.value)) else {
-        return Err(Unreadable::Malformed(
-            "the email address is missing or not valid".to_owned(),
-        ));
+        return Err(Unreadable::Malformed("the email address is missing or not valid".to_owned()));
     };
     let mut data = BTreeMap::new();
     for field in hook.form.iter().flat_map(|form| &form.fields) {
@@ -70,13 +67,6 @@ pub fn items(hook: &v1::Hook, request: &Request, id: &str) -> Result<Items, Unre
         ..v1::Signal::default()
     };
     let mut items = Items::new(false);
-    items.push(
-        Ok(Event {
-            signal,
-            ..Event::default()
-        }),
-        Vec::new(),
-        &json,
-    )?;
+    items.push(Ok(Event { signal, ..Event::default() }), Vec::new(), &json)?;
     Ok(items)
 }

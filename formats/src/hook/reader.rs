@@ -19,10 +19,7 @@ pub(super) struct Budget {
 
 impl Budget {
     pub(super) fn new() -> Budget {
-        Budget {
-            batch: Batch::new(&REQUEST_NAMES, TOTAL_COST),
-            exceeded: RefCell::default(),
-        }
+        Budget { batch: Batch::new(&REQUEST_NAMES, TOTAL_COST), exceeded: RefCell::default() }
     }
 
     /// The first limit that an expression has exceeded since the last call.
@@ -43,20 +40,12 @@ impl Reader<'_> {
     pub(super) fn with<'b>(&'b self, base: Base, name: &'b str, value: &'b Value) -> Reader<'b> {
         let mut bindings: Vec<(&'b str, &'b Value)> = self.bindings.clone();
         bindings.push((name, value));
-        Reader {
-            base,
-            bindings,
-            budget: self.budget,
-        }
+        Reader { base, bindings, budget: self.budget }
     }
 
     /// A reader that draws on another budget.
     pub(super) fn within<'b>(&'b self, budget: &'b Budget) -> Reader<'b> {
-        Reader {
-            base: self.base.clone(),
-            bindings: self.bindings.clone(),
-            budget: Some(budget),
-        }
+        Reader { base: self.base.clone(), bindings: self.bindings.clone(), budget: Some(budget) }
     }
 
     fn eval(&self, key: &str, expression: &Expression) -> Result<Value, Miss> {
@@ -99,10 +88,7 @@ impl Reader<'_> {
         match self.first(key, std::slice::from_ref(condition))? {
             Some(Value::Bool(holds)) => Ok(holds),
             None => Ok(false),
-            Some(other) => Err(format!(
-                "{key}: expected true or false, found {}",
-                other.kind()
-            )),
+            Some(other) => Err(format!("{key}: expected true or false, found {}", other.kind())),
         }
     }
 

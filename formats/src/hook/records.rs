@@ -146,9 +146,7 @@ impl Rules {
         let mut links = Vec::new();
         for rule in rules(root, "link")? {
             rule.only(&["record", "id", "shared", "removed", "routed"])?;
-            let is_routed = rule
-                .optional("routed", |entry| entry.one_of(&["true"]))?
-                .is_some();
+            let is_routed = rule.optional("routed", |entry| entry.one_of(&["true"]))?.is_some();
             if is_routed {
                 rule.only(&["record", "id", "routed"])?;
             }

@@ -122,11 +122,7 @@ impl Request {
         };
         Ok(match fields {
             Some(fields) => Cow::Owned(form::nest(fields).to_string().into_bytes()),
-            None => Cow::Borrowed(
-                self.body
-                    .strip_prefix(b"\xef\xbb\xbf")
-                    .unwrap_or(&self.body),
-            ),
+            None => Cow::Borrowed(self.body.strip_prefix(b"\xef\xbb\xbf").unwrap_or(&self.body)),
         })
     }
 }

@@ -32,11 +32,8 @@ pub fn affects_consent(name: &str) -> bool {
 
 /// The names of the identifiers that `userId` and `anonymousId` become.
 pub fn identifier_names(key: &v1::WriteKey) -> [&str; 2] {
-    [
-        (key.user_id.as_str(), "user_id"),
-        (key.anonymous_id.as_str(), "anonymous_id"),
-    ]
-    .map(|(name, default)| if name.is_empty() { default } else { name })
+    [(key.user_id.as_str(), "user_id"), (key.anonymous_id.as_str(), "anonymous_id")]
+        .map(|(name, default)| if name.is_empty() { default } else { name })
 }
 
 /// The prefix of all signal types sent with this hook's write key, including the trailing dot.
@@ -158,10 +155,7 @@ impl<'a> Envelope<'a> {
 
 fn object(text: &str) -> Result<Object, String> {
     if text.len() > CALL_BYTES {
-        return Err(format!(
-            "has {} bytes; the limit is {CALL_BYTES}",
-            text.len()
-        ));
+        return Err(format!("has {} bytes; the limit is {CALL_BYTES}", text.len()));
     }
     match json::parse(text.as_bytes()) {
         Ok(Value::Object(object)) => Ok(object),
@@ -226,10 +220,7 @@ impl Mapper<'_> {
         let call = call.or_else(|| fields.get("type")?.as_str());
         let own = fields.get("traits").filter(|_| call == Some("identify"));
         let shared = || self.context.get("traits")?.as_object();
-        let places = [
-            own.and_then(Value::as_object),
-            context_traits(fields).or_else(shared),
-        ];
+        let places = [own.and_then(Value::as_object), context_traits(fields).or_else(shared)];
         let mut places = places.into_iter().flatten().filter(|_| !self.key.browser);
         let traits = places.find(|traits| traits.iter().any(|(k, v)| is_opt_out(k, v)))?;
         let time = self.time(fields).ok().flatten();
@@ -239,9 +230,7 @@ impl Mapper<'_> {
             Ok(identifiers) => OptOut::in_signal(identifiers, time),
             Err(_) => Some(OptOut {
                 address: Some(
-                    ["email", "phone"]
-                        .into_iter()
-                        .find_map(|name| text(traits, name).ok()?)?,
+                    ["email", "phone"].into_iter().find_map(|name| text(traits, name).ok()?)?,
                 ),
                 time,
                 ..OptOut::default()
@@ -389,16 +378,12 @@ impl Mapper<'_> {
         }
         for (names, why) in [
             (forbidden, "this browser key may not set them"),
-            (
-                too_large,
-                "they exceed the limits of a customer's attributes",
-            ),
+            (too_large, "they exceed the limits of a customer's attributes"),
         ] {
             if !names.is_empty() {
                 let names = names.join(", ");
-                notes.push(format!(
-                    "some traits did not become attributes, because {why}: {names}"
-                ));
+                notes
+                    .push(format!("some traits did not become attributes, because {why}: {names}"));
             }
         }
         attributes

@@ -165,11 +165,7 @@ impl Verify {
                 other => signed.extend(other.to_text().into_bytes()),
             }
         }
-        Ok(Proof {
-            given,
-            signed,
-            time,
-        })
+        Ok(Proof { given, signed, time })
     }
 }
 
@@ -257,10 +253,7 @@ mod tests {
         let service = |arn: &str| Topic::parse(arn).map(|topic| topic.service);
         for (arn, host) in [
             ("aws:sns:eu-west-1", "eu-west-1.amazonaws.com"),
-            (
-                "aws-us-gov:sns:us-gov-west-1",
-                "us-gov-west-1.amazonaws.com",
-            ),
+            ("aws-us-gov:sns:us-gov-west-1", "us-gov-west-1.amazonaws.com"),
             ("aws-cn:sns:cn-north-1", "cn-north-1.amazonaws.com.cn"),
         ] {
             let found = service(&format!("arn:{arn}:123456789012:mail"));

@@ -61,9 +61,7 @@ impl Fields {
         let json = mapping.data_json.iter();
         let json = json.map(|name| Field::new(name, Some(Form::Json)));
         if let Some(names) = &mapping.data {
-            let names = names
-                .iter()
-                .filter(|name| !mapping.data_json.contains(name));
+            let names = names.iter().filter(|name| !mapping.data_json.contains(name));
             let fields = names.map(|name| Field::new(name, None));
             return Fields::Chosen(fields.chain(json).collect());
         }
@@ -160,8 +158,7 @@ impl<'a> Object<'a> {
     fn add(&mut self, key: impl Into<Cow<'a, str>>, value: Option<String>) {
         let Some(value) = value else { return };
         let key = key.into();
-        self.json
-            .push(if self.json.is_empty() { b'{' } else { b',' });
+        self.json.push(if self.json.is_empty() { b'{' } else { b',' });
         self.json.extend_from_slice(quoted(&key).as_bytes());
         self.keys.push(key);
         self.json.push(b':');

@@ -17,9 +17,7 @@ pub(super) fn remove(record: &mut Value, path: &str) {
     let Some((last, parents)) = keys.split_last() else {
         return;
     };
-    let parent = parents
-        .iter()
-        .try_fold(record, |value, key| value.as_object_mut()?.get_mut(key));
+    let parent = parents.iter().try_fold(record, |value, key| value.as_object_mut()?.get_mut(key));
     if let Some(Value::Object(parent)) = parent {
         parent.remove(last);
     }
@@ -41,10 +39,7 @@ pub(super) fn insert(object: &mut Map<String, Value>, keys: &[String], value: Va
     match keys {
         [] => false,
         [key] => object.insert(key.clone(), value).is_none(),
-        [key, rest @ ..] => match object
-            .entry(key.clone())
-            .or_insert_with(|| Map::new().into())
-        {
+        [key, rest @ ..] => match object.entry(key.clone()).or_insert_with(|| Map::new().into()) {
             Value::Object(inner) => insert(inner, rest, value),
             _ => false,
         },
@@ -96,11 +91,7 @@ fn locate<'a>(value: &'a Value, path: &str, keys: &mut Vec<&'a str>) -> Option<&
 fn child<'a>(value: &'a Value, name: &str) -> Option<(&'a str, &'a Value)> {
     match value {
         Value::Object(object) => {
-            let any_case = || {
-                object
-                    .iter()
-                    .find(|(key, _)| key.eq_ignore_ascii_case(name))
-            };
+            let any_case = || object.iter().find(|(key, _)| key.eq_ignore_ascii_case(name));
             let (key, found) = object.get_key_value(name).or_else(any_case)?;
             Some((key.as_str(), found))
         }
@@ -117,9 +108,7 @@ fn child<'a>(value: &'a Value, name: &str) -> Option<(&'a str, &'a Value)> {
 
 /// Looks a name up in a list of pairs, such as Google Analytics' `[{"key": "page", "value": {"string_value": "/"}}]`.
 fn parameter<'a>(pairs: &'a [Value], name: &str) -> Option<&'a Value> {
-    let pair = pairs
-        .iter()
-        .find(|pair| pair["key"] == name || pair["name"] == name)?;
+    let pair = pairs.iter().find(|pair| pair["key"] == name || pair["name"] == name)?;
     let value = pair.get("value")?;
     let mut members = value.as_object().into_iter().flatten();
     let typed = members.find(|(key, typed)| key.ends_with("_value") && !typed.is_null());

@@ -14,9 +14,7 @@ const PATH_BYTES: usize = 2_000;
 pub(crate) fn is_json(start: &[u8]) -> bool {
     let start = start.trim_ascii_start();
     let object = start.strip_prefix(b"[").unwrap_or(start).trim_ascii_start();
-    object
-        .strip_prefix(b"{")
-        .is_some_and(|rest| rest.trim_ascii_start().starts_with(b"\""))
+    object.strip_prefix(b"{").is_some_and(|rest| rest.trim_ascii_start().starts_with(b"\""))
 }
 
 /// The path and text of every field. Null is empty, and an array stays JSON.

@@ -42,12 +42,7 @@ impl Row {
                 None => text.into_owned(),
             }
         }));
-        Row {
-            line,
-            cells,
-            error,
-            is_shifted: false,
-        }
+        Row { line, cells, error, is_shifted: false }
     }
 
     pub fn cell(&self, column: usize) -> &str {
@@ -74,13 +69,7 @@ pub(crate) struct Input {
 
 impl Input {
     fn new(source: Source, options: Options) -> Input {
-        Input {
-            source,
-            options,
-            encoding: None,
-            text_bytes: None,
-            fields: OnceLock::new(),
-        }
+        Input { source, options, encoding: None, text_bytes: None, fields: OnceLock::new() }
     }
 
     /// A local file. A pipe, or the standard input for `-`, is copied to a temporary file.
@@ -93,18 +82,12 @@ impl Input {
             true => Source::copy_of(io::stdin()),
             false => open::open_file(path).and_then(of_file),
         };
-        Ok(Input::new(
-            source.map_err(|error| error.to_string())?,
-            Options::default(),
-        ))
+        Ok(Input::new(source.map_err(|error| error.to_string())?, Options::default()))
     }
 
     pub fn of_upload(bytes: Bytes) -> Input {
         let size = bytes.len() as u64;
-        Input::new(
-            Source::new(Cursor::new(bytes), size, Arc::default()),
-            Options::upload(),
-        )
+        Input::new(Source::new(Cursor::new(bytes), size, Arc::default()), Options::upload())
     }
 
     pub fn is_upload(&self) -> bool {
@@ -124,11 +107,7 @@ impl Input {
     }
 
     fn limit(&self, max_bytes: Option<u64>) -> Limit {
-        Limit {
-            read: Arc::default(),
-            size: Some(self.source.size()),
-            max_bytes,
-        }
+        Limit { read: Arc::default(), size: Some(self.source.size()), max_bytes }
     }
 
     fn text(&self) -> Result<Opened, String> {
@@ -142,12 +121,7 @@ impl Input {
     }
 
     pub fn open(&self, score: Score) -> Result<List, String> {
-        let Opened {
-            mut reader,
-            notes,
-            contents,
-            ..
-        } = self.text()?;
+        let Opened { mut reader, notes, contents, .. } = self.text()?;
         let start = reader.fill_buf().map_err(|error| error.to_string())?;
         let rows = if !contents.is_table && is_json(start) {
             if self.fields.get().is_none() {
@@ -159,11 +133,7 @@ impl Input {
         } else {
             ListRows::delimited(reader, score)?
         };
-        Ok(List {
-            rows,
-            notes,
-            contents,
-        })
+        Ok(List { rows, notes, contents })
     }
 
     /// Rewrites advice about command-line flags that the user may not have, as when uploading a list.
@@ -177,10 +147,7 @@ impl Input {
         }
         message
             .replace(CHOOSE_ENTRY, "extract the one to read")
-            .replace(
-                "choose another with --sheet",
-                "to read another, move it to the front",
-            )
+            .replace("choose another with --sheet", "to read another, move it to the front")
     }
 }
 
@@ -211,10 +178,7 @@ impl ListRows {
             score(&Vec::from_iter(records.map(|record| Row::new(&record, 0))))
         };
         let best = preamble.separators().into_iter().rev().max_by_key(rate);
-        Ok(ListRows::Delimited(
-            Box::new(preamble.rows_from(0, best.unwrap_or(b','))),
-            None,
-        ))
+        Ok(ListRows::Delimited(Box::new(preamble.rows_from(0, best.unwrap_or(b','))), None))
     }
 
     /// `None` for JSON records.
@@ -239,11 +203,7 @@ impl ListRows {
                     Some(header) => Some((0, header)),
                     None => records.next_row()?,
                 };
-                Ok(next.map(|(line, cells)| Row {
-                    line,
-                    cells,
-                    ..Row::default()
-                }))
+                Ok(next.map(|(line, cells)| Row { line, cells, ..Row::default() }))
             }
             ListRows::Delimited(rows, width) => {
                 while rows.advance()? {

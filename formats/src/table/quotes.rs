@@ -119,11 +119,7 @@ impl<R: Read> Quotes<R> {
             }
         }
         if self.row > 2 * LONGEST {
-            return Some(format!(
-                "line {} is longer than {} MiB",
-                self.line,
-                (2 * LONGEST) >> 20
-            ));
+            return Some(format!("line {} is longer than {} MiB", self.line, (2 * LONGEST) >> 20));
         }
         self.line += u64::from(byte == b'\r' || (byte == b'\n' && last != b'\r'));
         None

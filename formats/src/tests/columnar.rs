@@ -15,17 +15,13 @@ fn file(columns: &str) -> Vec<u8> {
     let mut file = SerializedFileWriter::new(Vec::new(), schema, Arc::default()).unwrap();
     let mut group = file.next_row_group().unwrap();
     let mut user = group.next_column().unwrap().unwrap();
-    user.typed::<ByteArrayType>()
-        .write_batch(&["a".into()], None, None)
-        .unwrap();
+    user.typed::<ByteArrayType>().write_batch(&["a".into()], None, None).unwrap();
     user.close().unwrap();
     while let Some(mut column) = group.next_column().unwrap() {
         let value = [14_u32, 2, 3_601_500].map(u32::to_le_bytes).concat();
         let writer = column.typed::<FixedLenByteArrayType>();
         let level = writer.get_descriptor().max_def_level();
-        writer
-            .write_batch(&[value.into()], Some(&[level]), Some(&[0]))
-            .unwrap();
+        writer.write_batch(&[value.into()], Some(&[level]), Some(&[0])).unwrap();
         column.close().unwrap();
     }
     group.close().unwrap();
@@ -42,18 +38,12 @@ fn an_interval_is_a_duration_wherever_it_is() {
     let key = INTERVAL.replace(" x ", " key ");
     for (columns, data) in [
         (INTERVAL.to_owned(), r#"{"x":"*"}"#),
-        (
-            format!("optional group g {{ {INTERVAL} }}"),
-            r#"{"g.x":"*"}"#,
-        ),
+        (format!("optional group g {{ {INTERVAL} }}"), r#"{"g.x":"*"}"#),
         (
             format!("optional group g (LIST) {{ repeated group list {{ {INTERVAL} }} }}"),
             r#"{"g":["*"]}"#,
         ),
-        (
-            format!("repeated group g {{ {INTERVAL} }}"),
-            r#"{"g":[{"x":"*"}]}"#,
-        ),
+        (format!("repeated group g {{ {INTERVAL} }}"), r#"{"g":[{"x":"*"}]}"#),
         (
             format!("optional group g (MAP) {{ repeated group key_value {{ {key} {INTERVAL} }} }}"),
             r#"{"g":{"*":"*"}}"#,

@@ -14,9 +14,7 @@ pub(super) fn settings(toml: &str) -> ReadSettings {
 }
 
 pub(super) fn open(name: &str, bytes: impl Into<Vec<u8>>, toml: &str) -> Reader {
-    settings(toml)
-        .open_bytes(name, bytes.into().into())
-        .unwrap()
+    settings(toml).open_bytes(name, bytes.into().into()).unwrap()
 }
 
 /// Each row's customer and data, or its error; and the notes.
@@ -26,9 +24,7 @@ pub(super) fn rows(mut reader: Reader) -> (Vec<String>, String) {
         rows.push(match row.signal {
             Ok(signal) => {
                 let data = String::from_utf8_lossy(signal.data_json());
-                format!("{} {data}", signal.identifiers()[0].value)
-                    .trim_end()
-                    .to_owned()
+                format!("{} {data}", signal.identifiers()[0].value).trim_end().to_owned()
             }
             Err(error) => error.to_string(),
         });
@@ -38,9 +34,7 @@ pub(super) fn rows(mut reader: Reader) -> (Vec<String>, String) {
 
 /// The data of an uploaded table with these further columns, and the notes.
 fn upload(headings: &str, values: &[&str]) -> (Vec<String>, String) {
-    let lines = values
-        .iter()
-        .map(|values| format!("a,paid,2026-03-01T00:00:00Z,{values}\n"));
+    let lines = values.iter().map(|values| format!("a,paid,2026-03-01T00:00:00Z,{values}\n"));
     let text = format!("user,event,time,{headings}\n{}", String::from_iter(lines));
     let reader = LogUpload::new("log.csv", text.into()).open(
         EventLogMapping::default(),
@@ -64,10 +58,7 @@ fn an_upload_reads_unambiguous_amounts_as_numbers() {
     ] {
         let (found, notes) = upload(heading, &values);
         assert_eq!(found, numbers.map(|n| format!("a {{\"{heading}\":{n}}}")));
-        assert_eq!(
-            notes,
-            format!("these columns are read as numbers: {heading:?}")
-        );
+        assert_eq!(notes, format!("these columns are read as numbers: {heading:?}"));
     }
     for heading in [
         "Conversion value",
@@ -78,20 +69,15 @@ fn an_upload_reads_unambiguous_amounts_as_numbers() {
         "winning_bid",
     ] {
         let (found, _) = upload(heading, &["20.50", "n/a"]);
-        assert_eq!(
-            found,
-            [format!("a {{\"{heading}\":20.50}}"), "a".to_owned()]
-        );
+        assert_eq!(found, [format!("a {{\"{heading}\":20.50}}"), "a".to_owned()]);
     }
 }
 
 #[test]
 fn a_declined_number_column_stays_text() {
     let text = "user,event,time,score,total\na,paid,2026-03-01T00:00:00Z,1.10,2.50\n";
-    let mapping = EventLogMapping {
-        text_columns: vec!["score".to_owned()],
-        ..EventLogMapping::default()
-    };
+    let mapping =
+        EventLogMapping { text_columns: vec!["score".to_owned()], ..EventLogMapping::default() };
     let mut preview = EventLogPreview::default();
     let upload = LogUpload::new("log.csv", text.into());
     let reader = upload.open(mapping, true, TypeNames::default(), &mut preview);
@@ -103,14 +89,9 @@ fn a_declined_number_column_stays_text() {
 
 #[test]
 fn one_column_does_not_decide_the_decimal_separator_of_another() {
-    let (found, notes) = upload(
-        "categories,total,weight",
-        &["\"3,7\",\"1,250\",\"2,5\"", "12,980,1"],
-    );
-    assert_eq!(
-        found[0],
-        r#"a {"categories":"3,7","total":"1,250","weight":2.5}"#
-    );
+    let (found, notes) =
+        upload("categories,total,weight", &["\"3,7\",\"1,250\",\"2,5\"", "12,980,1"]);
+    assert_eq!(found[0], r#"a {"categories":"3,7","total":"1,250","weight":2.5}"#);
     assert!(notes.contains("\"1,250\" on line 2"), "{notes}");
 }
 
@@ -139,14 +120,8 @@ fn codes_and_ambiguous_amounts_stay_text() {
     ] {
         let quoted = values.map(|value| format!("\"{value}\""));
         let (found, notes) = upload(heading, &[&quoted[0], &quoted[1]]);
-        assert_eq!(
-            found,
-            quoted.map(|text| format!("a {{\"{heading}\":{text}}}"))
-        );
-        assert!(
-            notes.contains(note) && notes.is_empty() == note.is_empty(),
-            "{heading}: {notes}"
-        );
+        assert_eq!(found, quoted.map(|text| format!("a {{\"{heading}\":{text}}}")));
+        assert!(notes.contains(note) && notes.is_empty() == note.is_empty(), "{heading}: {notes}");
     }
     let mut late = vec!["1.50"; 3_000];
     late.push("free");
@@ -164,14 +139,9 @@ fn the_first_row_with_an_id_stays_first_in_any_order() {
         ("a1 b2 b2 c3", [1, 2, 3, 4]),
         ("a5 b4 a1 c6", [2, 1, 3, 4]),
     ] {
-        let lines = file
-            .split(' ')
-            .map(|row| format!("u,{},2026-03-0{}\n", &row[..1], &row[1..]));
-        let mut reader = open(
-            "a.csv",
-            format!("user,order,day\n{}", String::from_iter(lines)),
-            &toml,
-        );
+        let lines = file.split(' ').map(|row| format!("u,{},2026-03-0{}\n", &row[..1], &row[1..]));
+        let mut reader =
+            open("a.csv", format!("user,order,day\n{}", String::from_iter(lines)), &toml);
         let mut spool = Spool::new(true).by_customer();
         while let Some(row) = reader.next_row().unwrap() {
             spool.push(0, &row).unwrap();
@@ -193,14 +163,8 @@ fn a_row_per_item_is_reported_unless_the_rows_have_ids() {
             && found.ends_with("use --id 'Name'"),
         "{found}"
     );
-    assert_eq!(
-        notes("a.csv", shopify, &format!("{COLUMNS}id = 'Name'")),
-        ""
-    );
-    assert_eq!(
-        notes("a.csv", "order_id,user\n1,a\n2,a\n,a\n,a\n", COLUMNS),
-        ""
-    );
+    assert_eq!(notes("a.csv", shopify, &format!("{COLUMNS}id = 'Name'")), "");
+    assert_eq!(notes("a.csv", "order_id,user\n1,a\n2,a\n,a\n,a\n", COLUMNS), "");
 
     let json = r#"{"user":"a","order":{"order_id":1}}"#.to_owned() + "\n";
     assert!(notes("a.jsonl", &json.repeat(2), COLUMNS).ends_with("--id 'order.order_id'"));
@@ -217,10 +181,7 @@ fn ids_written_as_floating_point_change_only_on_request() {
         let row = open("a.csv", text, &toml).next_row().unwrap().unwrap();
         row.signal.unwrap().wire
     };
-    let (plain, number) = (
-        "customer = ['user=user']",
-        "customer = ['user=user:number']",
-    );
+    let (plain, number) = ("customer = ['user=user']", "customer = ['user=user:number']");
     assert_eq!(first("1001.0", number), first("1001", plain));
     // The ID that release 0.2.0 derives.
     assert_eq!(first("1001.0", plain).id, "row-b4b7116e61b231c9314da144");
@@ -231,11 +192,7 @@ fn ids_written_as_floating_point_change_only_on_request() {
         assert_eq!([&signal.id, &signal.identifiers[0].value], [expected; 2]);
     }
     let both = settings("type_const = 'paid'\ncustomer = ['deal=n:text']\nid = 'n:number'");
-    let error = both
-        .open_bytes("a.csv", "n\n1\n".into())
-        .err()
-        .unwrap()
-        .to_string();
+    let error = both.open_bytes("a.csv", "n\n1\n".into()).err().unwrap().to_string();
     assert!(error.contains("both :text and :number"), "{error}");
 
     let read = |column: &str, values: &str| {
@@ -254,20 +211,14 @@ fn ids_written_as_floating_point_change_only_on_request() {
     ] {
         let (found, notes) = read(column, values);
         assert_eq!(found, values);
-        assert!(
-            notes.contains(note) && notes.is_empty() == note.is_empty(),
-            "{values}: {notes}"
-        );
+        assert!(notes.contains(note) && notes.is_empty() == note.is_empty(), "{values}: {notes}");
     }
     assert_eq!(read("user:number", "1.0 1.1 1e+05").0, "1 1.1 100000");
     for value in ["9007199254740992.0", "1.2e+17"] {
         assert!(read("user:number", value).0.contains("lost digits"));
     }
     let (found, notes) = rows(open("a.jsonl", r#"{"user":"1001.0"}"#, COLUMNS));
-    assert!(
-        found == ["1001.0"] && notes.contains("end in .0"),
-        "{notes}"
-    );
+    assert!(found == ["1001.0"] && notes.contains("end in .0"), "{notes}");
 }
 
 #[test]
@@ -294,18 +245,8 @@ fn a_directory_and_a_no_break_space_are_named() {
     for name in ["_SUCCESS", "part-0.snappy.parquet"] {
         std::fs::write(dir.path().join(name), "").unwrap();
     }
-    let error = settings(COLUMNS)
-        .open(dir.path())
-        .err()
-        .unwrap()
-        .to_string();
-    assert!(
-        error.contains("is a directory") && error.ends_with("*.parquet"),
-        "{error}"
-    );
+    let error = settings(COLUMNS).open(dir.path()).err().unwrap().to_string();
+    assert!(error.contains("is a directory") && error.ends_with("*.parquet"), "{error}");
     let error = ReadSettings::parse_toml("source = 'a\u{a0}b'\nid =\u{a0}'id'").unwrap_err();
-    assert!(
-        error.starts_with("line 2, column 5: this is a no-break space"),
-        "{error}"
-    );
+    assert!(error.starts_with("line 2, column 5: this is a no-break space"), "{error}");
 }

@@ -9,10 +9,7 @@ use sojourn_journey::feature::Feature;
 
 /// Each event as `type identifiers data; notes`, or as `outcome: reason`.
 fn events(document: &str, body: &Value) -> Vec<String> {
-    let request = Request {
-        body: body.to_string().into_bytes(),
-        ..Request::default()
-    };
+    let request = Request { body: body.to_string().into_bytes(), ..Request::default() };
     let definition = Definition::parse(document).unwrap();
     let items = preview::document_items("app", &definition, &request).unwrap();
     let each = items.items.into_iter().map(|item| {
@@ -20,11 +17,7 @@ fn events(document: &str, body: &Value) -> Vec<String> {
         let Some(signal) = event.signal else {
             return format!("{}: {}", event.outcome, event.message);
         };
-        let who: String = signal
-            .identifiers
-            .iter()
-            .map(|i| i.value.as_str())
-            .collect();
+        let who: String = signal.identifiers.iter().map(|i| i.value.as_str()).collect();
         let data = String::from_utf8_lossy(&signal.data);
         let text = format!("{} [{who}] {data}; {}", signal.r#type, event.message);
         text.trim_end_matches("; ").to_owned()
@@ -61,10 +54,7 @@ add: { account: entry.id, absent: entry.nothing }
 
     let empty_branches =
         json!({ "entry": vec![json!({ "changes": vec![change(&[]); 101] }); 100] });
-    let request = Request {
-        body: empty_branches.to_string().into_bytes(),
-        ..Request::default()
-    };
+    let request = Request { body: empty_branches.to_string().into_bytes(), ..Request::default() };
     let refused = preview::document_items("app", &Definition::parse(document).unwrap(), &request);
     assert!(refused.unwrap_err().to_string().contains("at most 10000"));
 }
@@ -78,18 +68,12 @@ customer: { id: item }
 data: { text: message.text }
 ";
     let inner = r#"{"text":"é???>>>","users":[123456789012345678901234,7]}"#;
-    for data in [
-        BASE64_STANDARD.encode(inner),
-        BASE64_URL_SAFE_NO_PAD.encode(inner),
-    ] {
+    for data in [BASE64_STANDARD.encode(inner), BASE64_URL_SAFE_NO_PAD.encode(inner)] {
         let expected = [
             r#"push [123456789012345678901234] {"text":"é???>>>"}"#,
             r#"push [7] {"text":"é???>>>"}"#,
         ];
-        assert_eq!(
-            events(document, &json!({ "message": { "data": data } })),
-            expected
-        );
+        assert_eq!(events(document, &json!({ "message": { "data": data } })), expected);
     }
     for (data, why) in [
         (json!("%%"), "`base64` failed: the text is not valid base64"),
@@ -98,10 +82,7 @@ data: { text: message.text }
         (json!(null), "the request has no value"),
     ] {
         let found = events(document, &json!({ "message": { "data": data } })).concat();
-        assert!(
-            found.starts_with("invalid: ") && found.contains(why),
-            "{found}"
-        );
+        assert!(found.starts_with("invalid: ") && found.contains(why), "{found}");
     }
     let features = Definition::parse(document).unwrap().features;
     assert_eq!(features, [Feature::HookDecoding]);
@@ -147,14 +128,8 @@ fn mistakes_in_levels_and_records_are_explained() {
         ("each: { a: b.x, b: body.b, item: b.c }", "unknown name `b`"),
         ("each: { a: body.a, item: item.b }", "unknown name `item`"),
         ("each: item.list", "unknown name `item`"),
-        (
-            "about: { record: order, id: item.id }",
-            "no rule of `link` has the record `order`",
-        ),
-        (
-            "link: { record: '\"order\"', id: item.id }",
-            "a lower-case word",
-        ),
+        ("about: { record: order, id: item.id }", "no rule of `link` has the record `order`"),
+        ("link: { record: '\"order\"', id: item.id }", "a lower-case word"),
     ] {
         let document = format!("{part}\ntype: item.type\ncustomer: {{ id: item.user }}");
         let error = Definition::parse(&document).unwrap_err();

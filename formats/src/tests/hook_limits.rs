@@ -9,10 +9,7 @@ use sojourn_journey::expr::{Base, Batch, Expression};
 const ZOHO_CRM: &str = include_str!("../../presets/zoho_crm/hook.yaml");
 
 fn read(document: &str, body: &Value) -> Result<Items, Unreadable> {
-    let request = Request {
-        body: body.to_string().into_bytes(),
-        ..Request::default()
-    };
+    let request = Request { body: body.to_string().into_bytes(), ..Request::default() };
     preview::document_items("app", &Definition::parse(document).unwrap(), &request)
 }
 

@@ -47,10 +47,7 @@ fn a_log_in_xes_needs_no_mapping() {
         assert!(found.starts_with(expected), "{found}\n{expected}");
     }
     let zoned = mapping("time_zone = \"Europe/Amsterdam\"");
-    assert_eq!(
-        read(XES, Format::Xes, &zoned)[2],
-        "3/8 import/ B case=Zoë 2011-09-30T22:38:44Z "
-    );
+    assert_eq!(read(XES, Format::Xes, &zoned)[2], "3/8 import/ B case=Zoë 2011-09-30T22:38:44Z ");
 }
 
 #[test]
@@ -62,22 +59,12 @@ fn a_mapping_means_the_same_for_a_log_as_for_a_table() {
     let mut reader = Reader::from_bytes(XES.into(), Format::Xes, &mapping).expect("it opens");
     let row = reader.next_row().expect("it reads").expect("there is one");
     let signal = row.signal.expect("it is good");
-    assert_eq!(
-        (signal.kind(), signal.signal_id()),
-        ("bank.Creer_l_amende", "112")
-    );
-    let names: Vec<String> = signal
-        .identifiers()
-        .iter()
-        .map(ToString::to_string)
-        .collect();
+    assert_eq!((signal.kind(), signal.signal_id()), ("bank.Creer_l_amende", "112"));
+    let names: Vec<String> = signal.identifiers().iter().map(ToString::to_string).collect();
     assert_eq!(names, ["name=Zoë", "n=7"]);
     let data = String::from_utf8_lossy(signal.data_json()).into_owned();
     assert_eq!(data, r#"{"n":"7","case:amount":20000,"org:resource":112}"#);
-    assert_eq!(
-        signal.attributes_json(),
-        br#"{"due":"2011-10-02T00:00:00Z"}"#
-    );
+    assert_eq!(signal.attributes_json(), br#"{"due":"2011-10-02T00:00:00Z"}"#);
     while reader.next_row().expect("it reads").is_some() {}
     let notes = reader.notes().join("\n");
     assert!(
@@ -94,34 +81,15 @@ fn the_encoding_of_a_log_is_the_one_that_it_declares_if_it_is_true() {
         assert!(!unmapped);
         bytes.into_owned()
     };
-    let utf16 = |text: &str| {
-        text.encode_utf16()
-            .flat_map(u16::to_le_bytes)
-            .collect::<Vec<u8>>()
-    };
+    let utf16 = |text: &str| text.encode_utf16().flat_map(u16::to_le_bytes).collect::<Vec<u8>>();
     let cases = [
         ("utf-8", XES.into()),
-        (
-            "windows-1250",
-            encoded(&declared("windows-1250"), encoding_rs::WINDOWS_1250),
-        ),
-        (
-            "iso-8859-2",
-            encoded(&declared("ISO-8859-2"), encoding_rs::ISO_8859_2),
-        ),
-        (
-            "iso-8859-15",
-            encoded(&declared("iso-8859-15"), encoding_rs::ISO_8859_15),
-        ),
-        (
-            "western in spite of the declaration",
-            encoded(XES, encoding_rs::WINDOWS_1252),
-        ),
+        ("windows-1250", encoded(&declared("windows-1250"), encoding_rs::WINDOWS_1250)),
+        ("iso-8859-2", encoded(&declared("ISO-8859-2"), encoding_rs::ISO_8859_2)),
+        ("iso-8859-15", encoded(&declared("iso-8859-15"), encoding_rs::ISO_8859_15)),
+        ("western in spite of the declaration", encoded(XES, encoding_rs::WINDOWS_1252)),
         ("utf-16", utf16(&declared("UTF-16"))),
-        (
-            "utf-16 with a mark",
-            utf16(&format!("\u{feff}{}", declared("UTF-16"))),
-        ),
+        ("utf-16 with a mark", utf16(&format!("\u{feff}{}", declared("UTF-16")))),
         ("saved again as utf-8", declared("windows-1250").into()),
         ("written as utf-8 from memory", declared("utf-16").into()),
         ("gzip", gz(XES.as_bytes())),
@@ -129,11 +97,7 @@ fn the_encoding_of_a_log_is_the_one_that_it_declares_if_it_is_true() {
         ("carriage returns", XES.replace('\n', "\r\n").into()),
     ];
     for (name, bytes) in cases {
-        assert_eq!(
-            read(bytes, Format::Xes, &Mapping::default())[0],
-            first(),
-            "{name}"
-        );
+        assert_eq!(read(bytes, Format::Xes, &Mapping::default())[0], first(), "{name}");
     }
     let found = read(declared("klingon"), Format::Xes, &Mapping::default());
     assert!(
@@ -165,8 +129,7 @@ fn events_of_a_log_have_ids_of_their_content() {
     let ids = |text: &str| -> Vec<String> {
         let rows = read_all(text, Format::Xes, &Mapping::default());
         let good = rows.iter().filter(|row| !row.contains("error"));
-        good.map(|row| row.split(' ').nth(1).unwrap_or_default().to_owned())
-            .collect()
+        good.map(|row| row.split(' ').nth(1).unwrap_or_default().to_owned()).collect()
     };
     let event = |name: &str| {
         format!(
@@ -181,10 +144,7 @@ fn events_of_a_log_have_ids_of_their_content() {
     let mut unique = found.clone();
     unique.dedup();
     assert_eq!(unique.len(), 3, "{found:?}");
-    assert_eq!(
-        ids(&log("1", &["B", "A"])),
-        [found[2].clone(), found[0].clone()]
-    );
+    assert_eq!(ids(&log("1", &["B", "A"])), [found[2].clone(), found[0].clone()]);
     assert_ne!(ids(&log("2", &["A"]))[0], found[0]);
 }
 
@@ -206,15 +166,9 @@ fn count(path: &Path, mapping: &Mapping) -> (usize, u64, u64) {
     let mut cases: HashMap<String, u64> = HashMap::new();
     while let Some(row) = reader.next_row().expect("it reads") {
         let signal = row.signal.expect("it is good");
-        *cases
-            .entry(signal.identifiers()[0].value.clone())
-            .or_default() += 1;
+        *cases.entry(signal.identifiers()[0].value.clone()).or_default() += 1;
     }
-    (
-        cases.len(),
-        cases.values().sum(),
-        cases.values().copied().max().unwrap_or_default(),
-    )
+    (cases.len(), cases.values().sum(), cases.values().copied().max().unwrap_or_default())
 }
 
 #[test]
@@ -241,10 +195,8 @@ fn public_logs_have_all_their_cases_and_events() {
 
 #[test]
 fn the_public_log_in_ocel_has_the_same_cases_in_both_forms() {
-    for (name, zone) in [
-        ("ocel20_example.jsonocel", ""),
-        ("ocel20_example.xmlocel", "Europe/Rome"),
-    ] {
+    for (name, zone) in [("ocel20_example.jsonocel", ""), ("ocel20_example.xmlocel", "Europe/Rome")]
+    {
         let Some(path) = public(name) else { continue };
         let mut first = None;
         for (object_type, cases, events, longest) in [
@@ -253,17 +205,10 @@ fn the_public_log_in_ocel_has_the_same_cases_in_both_forms() {
             ("invoice", 3, 9, 5),
             ("Payment", 3, 3, 1),
         ] {
-            let zone = if zone.is_empty() {
-                zone.to_owned()
-            } else {
-                format!("time_zone = \"{zone}\"\n")
-            };
+            let zone =
+                if zone.is_empty() { zone.to_owned() } else { format!("time_zone = \"{zone}\"\n") };
             let mapping = mapping(&format!("{zone}object_type = \"{object_type}\""));
-            assert_eq!(
-                count(&path, &mapping),
-                (cases, events, longest),
-                "{name} {object_type}"
-            );
+            assert_eq!(count(&path, &mapping), (cases, events, longest), "{name} {object_type}");
             let mut reader = Reader::open(&path, &mapping).expect("it opens");
             let row = reader.next_row().expect("it reads").expect("there is one");
             first = first.or(row.signal.ok());
@@ -272,10 +217,7 @@ fn the_public_log_in_ocel_has_the_same_cases_in_both_forms() {
         let time = first.happened().map(|time| time.to_string());
         assert_eq!(time.as_deref(), Some("2022-01-09T14:00:00Z"), "{name}");
         assert_eq!(first.kind(), "Create_Purchase_Requisition");
-        assert_eq!(
-            first.data_json(),
-            br#"{"identity:id":"e1","pr_creator":"Mike"}"#
-        );
+        assert_eq!(first.data_json(), br#"{"identity:id":"e1","pr_creator":"Mike"}"#);
     }
 }
 
@@ -293,25 +235,14 @@ fn an_event_of_several_cases_is_a_signal_of_each() {
     ];
     assert_eq!(found, expected);
     for id in ["", "id = \"identity:id\"\n"] {
-        let rows = read_all(
-            OCEL,
-            Format::Ocel,
-            &mapping(&format!("{id}time_zone = \"UTC\"")),
-        );
+        let rows = read_all(OCEL, Format::Ocel, &mapping(&format!("{id}time_zone = \"UTC\"")));
         let ids: Vec<_> = rows.iter().map(|row| row.split(' ').nth(1)).collect();
         assert!(ids[0] != ids[1] && ids.len() == 2, "{rows:?}");
     }
     let mut reader = Reader::from_bytes(OCEL.into(), Format::Ocel, &utc).expect("it opens");
     while reader.next_row().expect("it reads").is_some() {}
-    assert!(
-        reader.notes()[0].ends_with("not in the file: 1"),
-        "{:?}",
-        reader.notes()
-    );
-    assert_eq!(
-        (reader.bytes_read(), reader.size()),
-        (OCEL.len() as u64, Some(OCEL.len() as u64))
-    );
+    assert!(reader.notes()[0].ends_with("not in the file: 1"), "{:?}", reader.notes());
+    assert_eq!((reader.bytes_read(), reader.size()), (OCEL.len() as u64, Some(OCEL.len() as u64)));
     let local = read(OCEL, Format::Ocel, &Mapping::default());
     assert!(
         local[0].contains("time:timestamp: \"2026-01-01T00:00:00\" has no offset"),
@@ -339,19 +270,11 @@ fn names_that_leave_the_format_open_are_settled_by_what_is_in_the_file() {
     let event = r#"{"specversion":"1.0","id":"1","source":"web","type":"t","subject":"a"}"#;
     let cases = [
         ("a.json", OCEL.as_bytes().to_vec(), Format::Ocel),
-        (
-            "b.json.gz",
-            gz(format!("\u{feff}{OCEL}").as_bytes()),
-            Format::Ocel,
-        ),
+        ("b.json.gz", gz(format!("\u{feff}{OCEL}").as_bytes()), Format::Ocel),
         ("c.json", event.into(), Format::Cloudevents),
         ("d.json", Vec::new(), Format::Cloudevents),
         ("e.xml", XES.into(), Format::Xes),
-        (
-            "f.xml",
-            b"<log><object-types/></log>".to_vec(),
-            Format::Ocel,
-        ),
+        ("f.xml", b"<log><object-types/></log>".to_vec(), Format::Ocel),
         ("g.jsonocel", Vec::new(), Format::Ocel),
         ("h.ocel.xml", Vec::new(), Format::Ocel),
         ("i.XES.gz", Vec::new(), Format::Xes),
@@ -374,9 +297,7 @@ fn names_that_leave_the_format_open_are_settled_by_what_is_in_the_file() {
 fn a_table_that_was_written_is_read_again_with_the_same_texts() {
     use sojourn_paths::read::{Attribute, Case, Event, Kind};
     use sojourn_paths::write;
-    let pieces = [
-        "", "=", "+", "-", "@", "\"", "'", ",", ";", "\n", "1", "a", " ", "\\N", "é",
-    ];
+    let pieces = ["", "=", "+", "-", "@", "\"", "'", ",", ";", "\n", "1", "a", " ", "\\N", "é"];
     let mut events = Vec::new();
     for one in pieces {
         for two in pieces {
@@ -403,10 +324,7 @@ fn a_table_that_was_written_is_read_again_with_the_same_texts() {
     (mapping.keep_types, mapping.without_ids) = (true, true);
     let mut reader = Reader::from_bytes(bytes, Format::Csv, &mapping).expect("it opens");
     for event in &events {
-        let row = reader
-            .next_row()
-            .expect("it reads")
-            .expect("there is one for each");
+        let row = reader.next_row().expect("it reads").expect("there is one for each");
         let signal = row.signal.unwrap_or_else(|e| panic!("{event:?}: {e}"));
         let data: serde_json::Value =
             serde_json::from_slice(signal.data_json()).expect("it is json");

@@ -26,14 +26,8 @@ fn a_table_is_read_in_any_encoding_and_with_any_separator() {
             ("utf-8", text.clone().into_bytes()),
             ("utf-8 with mark", format!("\u{feff}{text}").into_bytes()),
             ("utf-16le", utf16(&text, u16::to_le_bytes)),
-            (
-                "utf-16le with mark",
-                utf16(&format!("\u{feff}{text}"), u16::to_le_bytes),
-            ),
-            (
-                "utf-16be with mark",
-                utf16(&format!("\u{feff}{text}"), u16::to_be_bytes),
-            ),
+            ("utf-16le with mark", utf16(&format!("\u{feff}{text}"), u16::to_le_bytes)),
+            ("utf-16be with mark", utf16(&format!("\u{feff}{text}"), u16::to_be_bytes)),
             ("gzip", gz(&utf16(&text, u16::to_be_bytes))),
         ];
         for (name, bytes) in cases {
@@ -44,15 +38,8 @@ fn a_table_is_read_in_any_encoding_and_with_any_separator() {
     let mut reader =
         Reader::from_bytes(latin.clone(), Format::Csv, &mapping(CSV)).expect("it opens");
     assert!(reader.next_row().is_ok());
-    assert!(
-        reader.notes()[0].contains("windows-1252"),
-        "{:?}",
-        reader.notes()
-    );
-    assert_eq!(
-        read_all(latin.clone(), Format::Csv, &mapping(CSV)),
-        two_of("Malmö")
-    );
+    assert!(reader.notes()[0].contains("windows-1252"), "{:?}", reader.notes());
+    assert_eq!(read_all(latin.clone(), Format::Csv, &mapping(CSV)), two_of("Malmö"));
     let stated = mapping(&format!("{CSV}encoding = \"windows-1251\""));
     assert_eq!(read_all(latin, Format::Csv, &stated), two_of("Malmц"));
 }
@@ -67,11 +54,7 @@ fn what_spreadsheets_put_around_a_table_is_passed_over() {
     };
     let cases = [
         ("sep", format!("sep=,\n{rows}"), 1),
-        (
-            "sep and crlf",
-            format!("sep=,\r\n{}", rows.replace('\n', "\r\n")),
-            1,
-        ),
+        ("sep and crlf", format!("sep=,\r\n{}", rows.replace('\n', "\r\n")), 1),
         ("title", format!("Loans in autumn,,,,\n,,,,\n{rows}"), 2),
         ("empty rows", format!("{rows},,,,\n , ,,,\n"), 0),
         (
@@ -82,11 +65,7 @@ fn what_spreadsheets_put_around_a_table_is_passed_over() {
         ("short rows", rows.replace("A_BACK,", "A_BACK"), 0),
         ("long rows", rows.replace("A_BACK,", "A_BACK,,,"), 0),
         ("spaces", rows.replace(",Malmö", ", Malmö "), 0),
-        (
-            "quotes after blanks",
-            rows.replace(",Malmö", ", \"Malmö\""),
-            0,
-        ),
+        ("quotes after blanks", rows.replace(",Malmö", ", \"Malmö\""), 0),
     ];
     for (name, text, lines) in cases {
         let found = read_all(text, Format::Csv, &mapping(CSV));
@@ -133,25 +112,13 @@ fn times_are_read_as_people_and_programs_write_them_and_never_as_others() {
         ("2026-03-05 09:30:00.5+01", "", "2026-03-05T08:30:00.5Z"),
         ("2026-03-05 09:30:00 +0100", "", "2026-03-05T08:30:00Z"),
         ("2026-03-05 09:30:00 UTC", "", "2026-03-05T09:30:00Z"),
-        (
-            "2026-03-05T09:30:00+01:00[Europe/Oslo]",
-            "",
-            "2026-03-05T08:30:00Z",
-        ),
+        ("2026-03-05T09:30:00+01:00[Europe/Oslo]", "", "2026-03-05T08:30:00Z"),
         ("Thu, 05 Mar 2026 09:30:00 GMT", "", "2026-03-05T09:30:00Z"),
-        (
-            "Thu Mar 05 2026 09:30:00 GMT+0100 (CET)",
-            "",
-            "2026-03-05T08:30:00Z",
-        ),
+        ("Thu Mar 05 2026 09:30:00 GMT+0100 (CET)", "", "2026-03-05T08:30:00Z"),
         ("05/Mar/2026:09:30:00 +0100", "", "2026-03-05T08:30:00Z"),
         ("March 5th, 2026 at 9:30pm", utc, "2026-03-05T21:30:00Z"),
         ("05-MAR-26", utc, "2026-03-05T00:00:00Z"),
-        (
-            "Mar 5, 2026 9:30:00 PM PST",
-            pacific,
-            "2026-03-06T05:30:00Z",
-        ),
+        ("Mar 5, 2026 9:30:00 PM PST", pacific, "2026-03-06T05:30:00Z"),
         // The clocks went back that night, so 1:30 occurred twice.
         ("Nov 1, 2026 1:30 AM PDT", pacific, "2026-11-01T08:30:00Z"),
         ("Nov 1, 2026 1:30 AM PST", pacific, "2026-11-01T09:30:00Z"),
@@ -164,46 +131,14 @@ fn times_are_read_as_people_and_programs_write_them_and_never_as_others() {
         assert!(found.contains(&format!(" {expected} ")), "{time}: {found}");
     }
     for (time, more, expected) in [
-        (
-            "05/03/2026 09:30",
-            utc,
-            "use --date-order day or --date-order month",
-        ),
-        (
-            "25/03/2026 09:30",
-            utc,
-            "starts with the day; use --date-order day",
-        ),
-        (
-            "03/25/2026 09:30",
-            utc,
-            "starts with the month; use --date-order month",
-        ),
-        (
-            "25/04/2026 12:00",
-            month,
-            "has no month 25; check --date-order",
-        ),
-        (
-            "46086.395833",
-            utc,
-            "is a number, probably a spreadsheet date",
-        ),
-        (
-            "46086,395833",
-            utc,
-            "is a number, probably a spreadsheet date",
-        ),
-        (
-            "Mar 5, 2026 9:30 PM PST",
-            "",
-            "several zones are called PST; specify one",
-        ),
-        (
-            "Mar 5, 2026 9:30 PM EST",
-            pacific,
-            "--time-zone America/Los_Angeles is PST",
-        ),
+        ("05/03/2026 09:30", utc, "use --date-order day or --date-order month"),
+        ("25/03/2026 09:30", utc, "starts with the day; use --date-order day"),
+        ("03/25/2026 09:30", utc, "starts with the month; use --date-order month"),
+        ("25/04/2026 12:00", month, "has no month 25; check --date-order"),
+        ("46086.395833", utc, "is a number, probably a spreadsheet date"),
+        ("46086,395833", utc, "is a number, probably a spreadsheet date"),
+        ("Mar 5, 2026 9:30 PM PST", "", "several zones are called PST; specify one"),
+        ("Mar 5, 2026 9:30 PM EST", pacific, "--time-zone America/Los_Angeles is PST"),
         ("31.02.2026", utc, "is not a valid time"),
         ("yesterday", utc, "is not a valid time"),
         ("", utc, "it is empty"),
@@ -225,19 +160,13 @@ fn cloudevents_are_read_in_every_form_that_the_standard_allows() {
     };
     let events = [
         event(1, r#","time":null,"data_base64":null,"data":{"a":[1,"}"]}"#),
-        event(
-            2,
-            r#","datacontenttype":"text/json","data_base64":"eyJhIjoxfQ==""#,
-        ),
+        event(2, r#","datacontenttype":"text/json","data_base64":"eyJhIjoxfQ==""#),
     ];
     let pretty = |event: &String| {
         let value: serde_json::Value = serde_json::from_str(event).expect("it is json");
         serde_json::to_string_pretty(&value).expect("it is json")
     };
-    let expected = [
-        r#"web/1 t subject=ö]} - {"a":[1,"}"]}"#,
-        r#"web/2 t subject=ö]} - {"a":1}"#,
-    ];
+    let expected = [r#"web/1 t subject=ö]} - {"a":[1,"}"]}"#, r#"web/2 t subject=ö]} - {"a":1}"#];
     let cases = [
         events.join("\n"),
         format!("[{}]", events.join(",")),
@@ -246,15 +175,11 @@ fn cloudevents_are_read_in_every_form_that_the_standard_allows() {
         events.each_ref().map(pretty).join("\n"),
     ];
     for text in cases {
-        for bytes in [
-            text.clone().into_bytes(),
-            utf16(&format!("\u{feff}{text}"), u16::to_le_bytes),
-        ] {
+        for bytes in
+            [text.clone().into_bytes(), utf16(&format!("\u{feff}{text}"), u16::to_le_bytes)]
+        {
             let found = read_all(bytes, Format::Cloudevents, &Mapping::default());
-            let rows: Vec<&str> = found
-                .iter()
-                .filter_map(|r| Some(r.split_once(' ')?.1))
-                .collect();
+            let rows: Vec<&str> = found.iter().filter_map(|r| Some(r.split_once(' ')?.1)).collect();
             assert_eq!(rows, expected, "{text}");
         }
     }
@@ -322,10 +247,7 @@ fn a_column_of_times_is_written_as_the_standard_has_it() {
     ));
     let csv = "id,time,app,act,Due,nr\ne1,5/3/2026,1,A,6/3/2026 9:30,007\n";
     let found = read_all(csv, Format::Csv, &mapping);
-    assert!(
-        found[0].ends_with(r#"{"due":"2026-03-06T08:30:00Z","nr":"007"}"#),
-        "{found:?}"
-    );
+    assert!(found[0].ends_with(r#"{"due":"2026-03-06T08:30:00Z","nr":"007"}"#), "{found:?}");
 }
 
 #[test]
@@ -341,20 +263,13 @@ fn whole_numbers_keep_their_digits() {
     let mapping = mapping(&format!("{CSV}data_json = [\"card\"]"));
     let csv = "id,time,app,act,card\ne1,2026-01-01T00:00:00Z,1,A,89314404000000000015\n";
     let found = read_all(csv, Format::Csv, &mapping);
-    assert!(
-        found[0].ends_with(r#"{"card":"89314404000000000015"}"#),
-        "{found:?}"
-    );
+    assert!(found[0].ends_with(r#"{"card":"89314404000000000015"}"#), "{found:?}");
 }
 
 #[test]
 fn text_that_is_neither_utf_8_nor_western_is_refused_until_its_encoding_is_named() {
     for (label, town, western) in [
-        (
-            "windows-1252",
-            "Málaga, São João, 12 m³ à 5 € – l’été",
-            true,
-        ),
+        ("windows-1252", "Málaga, São João, 12 m³ à 5 € – l’été", true),
         ("windows-1251", "Москва", false),
         ("windows-1250", "Wrocław, Łódź i Białystok", false),
         ("macintosh", "Malmö, Århus, Härnösand", false),
@@ -368,17 +283,10 @@ fn text_that_is_neither_utf_8_nor_western_is_refused_until_its_encoding_is_named
         if western {
             assert_eq!(found, two_of(town), "{label}");
         } else {
-            assert!(
-                found[0].contains("specify it with --encoding"),
-                "{label}: {found:?}"
-            );
+            assert!(found[0].contains("specify it with --encoding"), "{label}: {found:?}");
         }
         let named = mapping(&format!("{CSV}encoding = \"{label}\""));
-        assert_eq!(
-            read_all(bytes, Format::Csv, &named),
-            two_of(town),
-            "{label}"
-        );
+        assert_eq!(read_all(bytes, Format::Csv, &named), two_of(town), "{label}");
     }
 }
 
@@ -394,10 +302,7 @@ fn events_of_several_sources_stay_apart_under_one_name() {
     let named = mapping("source = \"depot\"");
     let found = read_all(events.clone(), Format::Cloudevents, &named);
     let id = |row: &str| row.split(' ').nth(1).unwrap_or_default().to_owned();
-    assert_eq!(
-        (id(&found[0]), id(&found[2])),
-        ("depot/1".into(), "depot/2".into())
-    );
+    assert_eq!((id(&found[0]), id(&found[2])), ("depot/1".into(), "depot/2".into()));
     assert!(id(&found[1]).starts_with("depot/1-"), "{found:?}");
     assert_eq!(id(&found[1]), id(&found[3]));
     // The ID is the same when an import resumes partway through the file.
@@ -411,18 +316,9 @@ fn events_of_several_sources_stay_apart_under_one_name() {
 
 #[test]
 fn types_are_names_that_journeys_can_write() {
-    let rows = [
-        "Créer l'amende",
-        "send (2)",
-        "Send 2",
-        "send 2",
-        "отправить",
-        "customer.created",
-    ];
-    let rows: String = rows
-        .iter()
-        .map(|kind| format!("e1,2026-01-01T00:00:00Z,1,{kind}\n"))
-        .collect();
+    let rows = ["Créer l'amende", "send (2)", "Send 2", "send 2", "отправить", "customer.created"];
+    let rows: String =
+        rows.iter().map(|kind| format!("e1,2026-01-01T00:00:00Z,1,{kind}\n")).collect();
     let mapping = mapping(&CSV.replace("\"bank.\"", "\"\""));
     let csv = format!("id,time,app,act\n{rows}");
     let mut reader = Reader::from_bytes(csv.into(), Format::Csv, &mapping).expect("it opens");
@@ -436,11 +332,7 @@ fn types_are_names_that_journeys_can_write() {
     assert_eq!(found[..3], ["Creer_l_amende", "send_2", "Send_2"]);
     assert_eq!(
         found[3..],
-        [
-            "send_2_76078c0432",
-            "activity_32189e2472",
-            "customer_created_0e8aec782e"
-        ]
+        ["send_2_76078c0432", "activity_32189e2472", "customer_created_0e8aec782e"]
     );
     assert_eq!(
         reader.notes()[0],
@@ -457,10 +349,7 @@ fn cells_are_read_as_databases_and_spreadsheets_mean_them() {
     };
     let good = |data: &str| format!("1/2 bank/e1 bank.A app=007 2026-01-01T00:00:00Z {data}");
     assert_eq!(read("=\"007\"", "\\N", ""), good(""));
-    assert_eq!(
-        read("\"=\"\"007\"\"\"", "NULL", ""),
-        good(r#"{"note":"NULL"}"#)
-    );
+    assert_eq!(read("\"=\"\"007\"\"\"", "NULL", ""), good(r#"{"note":"NULL"}"#));
     assert!(read("8.93144E+19", "", "").contains("a spreadsheet has rounded"));
     let escaped = r#""say \"hi, you\"""#;
     let found = read("007", escaped, "");
@@ -473,10 +362,7 @@ fn cells_are_read_as_databases_and_spreadsheets_mean_them() {
     assert!(found.contains("check for a stray quote"), "{found}");
     let stated = good(r#"{"note":"say \"hi, you\""}"#);
     assert_eq!(read("007", escaped, "escape = '\\'"), stated);
-    assert_eq!(
-        read("007", r#""C:\dir\""#, ""),
-        good(r#"{"note":"C:\\dir\\"}"#)
-    );
+    assert_eq!(read("007", r#""C:\dir\""#, ""), good(r#"{"note":"C:\\dir\\"}"#));
 }
 
 #[test]

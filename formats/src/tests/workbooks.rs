@@ -11,15 +11,10 @@ fn workbook(table: &str, merged: &[(u32, u16, u32, u16)]) -> Vec<u8> {
     let mut workbook = Workbook::new();
     let sheet = workbook.add_worksheet();
     for (top, left, bottom, right) in merged {
-        sheet
-            .merge_range(*top, *left, *bottom, *right, "", &Format::new())
-            .unwrap();
+        sheet.merge_range(*top, *left, *bottom, *right, "", &Format::new()).unwrap();
     }
     for (row, cells) in (0..).zip(table.split(" / ")) {
-        for (column, cell) in (0..)
-            .zip(cells.split(','))
-            .filter(|(_, cell)| !cell.is_empty())
-        {
+        for (column, cell) in (0..).zip(cells.split(',')).filter(|(_, cell)| !cell.is_empty()) {
             match cell.strip_prefix('=') {
                 Some("") => sheet.write_formula(row, column, "=1+1"),
                 Some(result) => {
@@ -43,8 +38,7 @@ fn edited(bytes: Vec<u8>, from: &str, to: &str) -> Vec<u8> {
         part.read_to_string(&mut text).unwrap();
         is_found |= text.contains(from);
         let name = String::from_utf8_lossy(part.name_raw()).into_owned();
-        copy.start_file(name.as_str(), zip::write::SimpleFileOptions::default())
-            .unwrap();
+        copy.start_file(name.as_str(), zip::write::SimpleFileOptions::default()).unwrap();
         copy.write_all(text.replace(from, to).as_bytes()).unwrap();
     }
     assert!(is_found, "{from}");
@@ -58,13 +52,7 @@ fn read(bytes: Vec<u8>) -> (Vec<String>, String) {
 #[test]
 fn merged_values_are_repeated_but_titles_are_not() {
     let table = "Orders / user,x,y / a,1,2 / ,3,4 / b,5 / c,6,7 /  / March";
-    let merged = [
-        (0, 0, 0, 2),
-        (2, 0, 3, 0),
-        (4, 1, 4, 2),
-        (5, 0, 6, 0),
-        (7, 0, 7, 2),
-    ];
+    let merged = [(0, 0, 0, 2), (2, 0, 3, 0), (4, 1, 4, 2), (5, 0, 6, 0), (7, 0, 7, 2)];
     let (found, notes) = read(workbook(table, &merged));
     let expected = [
         r#"a {"x":"1","y":"2"}"#,
@@ -77,13 +65,7 @@ fn merged_values_are_repeated_but_titles_are_not() {
     assert!(notes.ends_with("covers: A3:A4, B5:C5, A6:A7"), "{notes}");
 
     let (found, _) = read(workbook("user,x / ,cm / a,1", &[(0, 0, 1, 0)]));
-    assert_eq!(
-        found,
-        [
-            "column user: it is empty, expected a value",
-            r#"a {"x":"1"}"#
-        ]
-    );
+    assert_eq!(found, ["column user: it is empty, expected a value", r#"a {"x":"1"}"#]);
 }
 
 #[test]
@@ -96,30 +78,18 @@ fn a_merged_range_is_not_expanded_beyond_the_table() {
 #[test]
 fn an_error_is_a_missing_value_that_is_reported() {
     let (found, notes) = read(workbook("user,x / a,=#DIV/0! / =#N/A,1 / =#N/A,=#N/A", &[]));
-    assert_eq!(
-        found,
-        ["a", "column user: it has the error #N/A, expected a value"]
-    );
+    assert_eq!(found, ["a", "column user: it has the error #N/A, expected a value"]);
     assert!(notes.contains("B2 (#DIV/0!), A3 (#N/A), A4"), "{notes}");
 }
 
 #[test]
 fn a_formula_without_a_result_fails_its_row_if_the_column_is_read() {
     let zero = workbook("user,x / a,=", &[]);
-    for bytes in [
-        edited(zero.clone(), "</f><v>0</v>", "</f><v></v>"),
-        zero.clone(),
-    ] {
+    for bytes in [edited(zero.clone(), "</f><v>0</v>", "</f><v></v>"), zero.clone()] {
         let (found, notes) = read(bytes.clone());
-        assert!(
-            found[0].starts_with("column x: it is a formula without"),
-            "{found:?}"
-        );
+        assert!(found[0].starts_with("column x: it is a formula without"), "{found:?}");
         assert!(notes.ends_with(": B2"), "{notes}");
-        assert_eq!(
-            rows(open("a.xlsx", bytes, &format!("{COLUMNS}data = []"))).0,
-            ["a"]
-        );
+        assert_eq!(rows(open("a.xlsx", bytes, &format!("{COLUMNS}data = []"))).0, ["a"]);
     }
     let saved_by_excel = edited(zero, r#" fullCalcOnLoad="1""#, "");
     assert_eq!(read(saved_by_excel).0, [r#"a {"x":"0"}"#]);
@@ -134,9 +104,8 @@ fn a_list_gets_no_errors_or_formulas_as_attributes() {
     let file = AudienceFile::from_bytes(workbook(table, &[(1, 1, 2, 1)]), "").unwrap();
     let mut found = Vec::new();
     file.each_row(&file.propose(&ColumnHints::default()), "", |row| {
-        let attributes = row
-            .member
-            .map(|member| String::from_utf8_lossy(&member.attributes).into_owned());
+        let attributes =
+            row.member.map(|member| String::from_utf8_lossy(&member.attributes).into_owned());
         found.push(attributes.unwrap_or(row.error));
     })
     .unwrap();
@@ -153,17 +122,13 @@ fn merged_cells_errors_and_formulas_do_not_hide_opt_outs() {
         );
         AddressList::from_bytes(workbook(&table, &[(1, 1, 2, 1)]), "", Default::default())
     };
-    for (heading, values) in [
-        ("Unsubscribed", ["yes", ""]),
-        ("List", ["unsubscribed", "subscribed"]),
-    ] {
+    for (heading, values) in
+        [("Unsubscribed", ["yes", ""]), ("List", ["unsubscribed", "subscribed"])]
+    {
         let rows = read(heading, values).unwrap().rows;
         assert_eq!(Vec::from_iter(rows.iter().map(|(line, _)| *line)), [2, 3]);
     }
-    for (cell, quoted) in [
-        ("=#N/A", "\"#N/A\" (line 4)"),
-        ("=", "\"#UNCALCULATED\" (line 4)"),
-    ] {
+    for (cell, quoted) in [("=#N/A", "\"#N/A\" (line 4)"), ("=", "\"#UNCALCULATED\" (line 4)")] {
         let question = read("Unsubscribed", ["yes", cell]).unwrap_err();
         assert!(question.contains(quoted), "{question}");
     }
@@ -171,10 +136,7 @@ fn merged_cells_errors_and_formulas_do_not_hide_opt_outs() {
 
 #[test]
 fn an_error_does_not_hide_a_column_that_only_its_values_show_to_be_consent() {
-    for (heading, yes, no) in [
-        ("SMS", "yes", "no"),
-        ("List", "subscribed", "never subscribed"),
-    ] {
+    for (heading, yes, no) in [("SMS", "yes", "no"), ("List", "subscribed", "never subscribed")] {
         let table = format!(
             "Email,Phone,{heading} / a@example.org,+4915112345671,{yes} / b@example.org,+4915112345672,{no} / \
              c@example.org,+4915112345673,=#N/A"
@@ -189,10 +151,7 @@ fn an_error_does_not_hide_a_column_that_only_its_values_show_to_be_consent() {
 fn errors_are_not_addresses_on_a_suppression_list() {
     let table = "Email,Phone / a@example.org,+4915112345671 / b@example.org,=#DIV/0!";
     let list = AddressList::from_bytes(workbook(table, &[]), "", Default::default()).unwrap();
-    assert_eq!(
-        Vec::from_iter(list.rows.iter().map(|(line, _)| *line)),
-        [2, 2, 3]
-    );
+    assert_eq!(Vec::from_iter(list.rows.iter().map(|(line, _)| *line)), [2, 2, 3]);
 }
 
 #[test]

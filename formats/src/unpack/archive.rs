@@ -30,10 +30,7 @@ pub(super) struct Metered {
 impl Read for Metered {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         let count = self.source.read(buffer)?;
-        let left = self
-            .left
-            .load(Ordering::Relaxed)
-            .saturating_sub(count as u64);
+        let left = self.left.load(Ordering::Relaxed).saturating_sub(count as u64);
         self.left.store(left, Ordering::Relaxed);
         match left {
             0 => Err(invalid("its index is missing or too large")),
@@ -63,18 +60,9 @@ pub(super) fn open(source: Source, unpacker: &mut Unpacker) -> io::Result<Stream
     Ok(unpacker.limit.apply(pipe::spawn(WHAT, move |out| {
         for name in &chosen {
             let wrong = |cause: &dyn std::fmt::Display| damaged(WHAT, format!("{name}: {cause}"));
-            let index = names
-                .iter()
-                .position(|other| other == name)
-                .unwrap_or_default();
-            if archive
-                .by_index_raw(index)
-                .map_err(|e| wrong(&e))?
-                .encrypted()
-            {
-                return Err(invalid(
-                    "the archive is password-protected; extract it first",
-                ));
+            let index = names.iter().position(|other| other == name).unwrap_or_default();
+            if archive.by_index_raw(index).map_err(|e| wrong(&e))?.encrypted() {
+                return Err(invalid("the archive is password-protected; extract it first"));
             }
             let mut entry = BufReader::new(archive.by_index(index).map_err(|e| wrong(&e))?);
             let is_part = chosen.len() > 1;
@@ -103,10 +91,7 @@ pub(super) fn parts(source: Source, limit: &Limit) -> io::Result<Vec<String>> {
 /// The archive and the names of its entries, in the order of their indexes.
 pub(super) fn index(source: &Source) -> io::Result<(Archive, Vec<String>)> {
     let left = Arc::new(AtomicU64::new(INDEX_BYTES));
-    let metered = Metered {
-        source: source.clone(),
-        left: left.clone(),
-    };
+    let metered = Metered { source: source.clone(), left: left.clone() };
     let archive = ZipArchive::new(metered).map_err(|e| damaged("workbook or ZIP archive", e))?;
     left.store(u64::MAX, Ordering::Relaxed);
     if archive.len() > ENTRIES {
@@ -114,15 +99,9 @@ pub(super) fn index(source: &Source) -> io::Result<(Archive, Vec<String>)> {
             "the archive has more than {ENTRIES} files; extract it first"
         )));
     }
-    source
-        .patches
-        .get_or_init(|| aligned_times(&archive, &source.uncounted()));
+    source.patches.get_or_init(|| aligned_times(&archive, &source.uncounted()));
     let name = |index| {
-        archive
-            .name_for_index(index)
-            .and_then(Result::ok)
-            .unwrap_or_default()
-            .replace('\\', "/")
+        archive.name_for_index(index).and_then(Result::ok).unwrap_or_default().replace('\\', "/")
     };
     let names = (0..archive.len()).map(name).collect();
     Ok((archive, names))
@@ -135,11 +114,7 @@ fn aligned_times(archive: &Archive, source: &Source) -> BTreeMap<u64, u8> {
     const INDEX_OFFSET: u64 = 12;
     let time_at = |position| {
         let mut time = [0; 4];
-        source
-            .at(position)
-            .read_exact(&mut time)
-            .ok()
-            .map(|()| time)
+        source.at(position).read_exact(&mut time).ok().map(|()| time)
     };
     let patches = (0..archive.len()).filter_map(|index| {
         let entry = archive.by_index_data(index).ok()?;

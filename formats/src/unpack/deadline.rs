@@ -47,7 +47,5 @@ impl Drop for Restore {
 pub fn read_until<T>(until: Instant, read: impl FnOnce() -> T) -> Result<T, ReadTimeout> {
     let _restore = Restore(CURRENT.replace(Deadline(Some(until))));
     let result = read();
-    (Instant::now() < until)
-        .then_some(result)
-        .ok_or(ReadTimeout)
+    (Instant::now() < until).then_some(result).ok_or(ReadTimeout)
 }

@@ -21,12 +21,7 @@ pub(super) struct MergedCells {
 impl MergedCells {
     pub fn new(mut ranges: Vec<Dimensions>, notes: Notes) -> MergedCells {
         ranges.sort_unstable_by_key(|range| std::cmp::Reverse(range.start));
-        MergedCells {
-            pending: ranges,
-            current: BTreeMap::new(),
-            has_heading: Vec::new(),
-            notes,
-        }
+        MergedCells { pending: ranges, current: BTreeMap::new(), has_heading: Vec::new(), notes }
     }
 
     /// Fills in the merged cells of a non-empty row. Rows must be passed in order.

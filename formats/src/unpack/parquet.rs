@@ -46,17 +46,9 @@ fn convert(
 ) -> io::Result<()> {
     let checked = || Checked::new(source.clone(), max_bytes).map_err(|e| damaged(WHAT, e));
     let mut file = SerializedFileReader::new(checked()?).map_err(|e| damaged(WHAT, e))?;
-    let mut chunks = file
-        .metadata()
-        .row_groups()
-        .iter()
-        .flat_map(|group| group.columns());
-    if chunks.any(|chunk| {
-        matches!(
-            chunk.compression(),
-            Compression::BROTLI(_) | Compression::LZO
-        )
-    }) {
+    let mut chunks = file.metadata().row_groups().iter().flat_map(|group| group.columns());
+    if chunks.any(|chunk| matches!(chunk.compression(), Compression::BROTLI(_) | Compression::LZO))
+    {
         return Err(invalid(
             "it is compressed with Brotli or LZO, which are not supported; export it with Snappy, gzip, LZ4 or Zstandard",
         ));
@@ -71,10 +63,7 @@ fn convert(
             .map_err(|e| damaged(WHAT, e))?;
     }
     // The library builds a whole list before returning its row, and a tiny file can describe a huge one.
-    if let Some(list) = leaves
-        .iter()
-        .find(|leaf| max_bytes.is_some() && leaf.max_rep_level() > 0)
-    {
+    if let Some(list) = leaves.iter().find(|leaf| max_bytes.is_some() && leaf.max_rep_level() > 0) {
         let name = list.path().parts().first().map_or("", String::as_str);
         let text = format!(
             "its column {name:?} holds lists or maps, which cannot be uploaded; use `sojourn signal import`"
@@ -89,11 +78,7 @@ fn convert(
     table::write_row(out, &cells, 0)?;
     for row in file.get_row_iter(None).map_err(|e| damaged(WHAT, e))? {
         cells.clear();
-        flatten(
-            schema,
-            Some(&row.map_err(|e| damaged(WHAT, e))?),
-            &mut cells,
-        );
+        flatten(schema, Some(&row.map_err(|e| damaged(WHAT, e))?), &mut cells);
         table::write_row(out, &cells, 0)?;
     }
     Ok(())
@@ -111,11 +96,7 @@ fn is_struct(column: &Type) -> bool {
 }
 
 fn describe(group: &Type, prefix: &str, columns: &mut Vec<(String, Form)>) {
-    for column in group
-        .get_fields()
-        .iter()
-        .filter(|c| c.name() != PANDAS_INDEX)
-    {
+    for column in group.get_fields().iter().filter(|c| c.name() != PANDAS_INDEX) {
         let name = format!("{prefix}{}", column.name());
         if is_struct(column) {
             describe(column, &format!("{name}."), columns);
@@ -131,11 +112,7 @@ fn form(column: &Type) -> Form {
         return Form::Json;
     }
     let info = column.get_basic_info();
-    match (
-        info.logical_type_ref(),
-        info.converted_type(),
-        column.get_physical_type(),
-    ) {
+    match (info.logical_type_ref(), info.converted_type(), column.get_physical_type()) {
         (Some(LogicalType::Timestamp(time)), ..) if !time.is_adjusted_to_u_t_c => Form::Text,
         (Some(LogicalType::Timestamp(_)), ..)
         | (_, ConvertedType::TIMESTAMP_MILLIS | ConvertedType::TIMESTAMP_MICROS, _)
@@ -209,11 +186,7 @@ fn text(field: &Field, logical: Option<&LogicalType>) -> String {
         (Field::Long(count), Some(LogicalType::Time(time))) => clock(*count, nanos_in(&time.unit)),
         (Field::Bytes(bytes), Some(LogicalType::Uuid)) if bytes.len() == 16 => {
             let groups = [0..4, 4..6, 6..8, 8..10, 10..16];
-            Some(
-                groups
-                    .map(|group| hex::encode(&bytes.data()[group]))
-                    .join("-"),
-            )
+            Some(groups.map(|group| hex::encode(&bytes.data()[group])).join("-"))
         }
         (Field::Bytes(bytes), _) => {
             let text = std::str::from_utf8(bytes.data());
@@ -245,15 +218,8 @@ fn json(field: &Field, column: Option<&Type>) -> Value {
                 column.is_some_and(|c| c.get_basic_info().converted_type() == ConvertedType::LIST);
             let repeated = if is_list { child(column, 0) } else { column };
             let is_wrapped = is_list && repeated.is_some_and(|group| children(group).len() == 1);
-            let element = if is_wrapped {
-                child(repeated, 0)
-            } else {
-                repeated
-            };
-            list.elements()
-                .iter()
-                .map(|field| json(field, element))
-                .collect()
+            let element = if is_wrapped { child(repeated, 0) } else { repeated };
+            list.elements().iter().map(|field| json(field, element)).collect()
         }
         Field::MapInternal(map) => {
             let entry = child(column, 0);
@@ -264,9 +230,7 @@ fn json(field: &Field, column: Option<&Type>) -> Value {
                 _ => text(key, None),
             };
             let entries = map.entries().iter();
-            entries
-                .map(|(key, value)| (name(key), json(value, child(entry, 1))))
-                .collect()
+            entries.map(|(key, value)| (name(key), json(value, child(entry, 1)))).collect()
         }
         Field::Bytes(bytes) if column.is_some_and(is_interval) => {
             readable::interval(bytes.data()).into()

@@ -38,19 +38,13 @@ pub(super) fn spawn(
         // Sending fails only if the reader has been dropped.
         let _ = sender.send(Message::End(decoded.and(flushed)));
     })?;
-    Ok(Pipe {
-        what,
-        messages,
-        chunk: Cursor::default(),
-        end: None,
-    })
+    Ok(Pipe { what, messages, chunk: Cursor::default(), end: None })
 }
 
 impl Write for Sender {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         let sent = self.0.send(Message::Chunk(bytes.to_vec()));
-        sent.map(|()| bytes.len())
-            .map_err(|_| io::ErrorKind::BrokenPipe.into())
+        sent.map(|()| bytes.len()).map_err(|_| io::ErrorKind::BrokenPipe.into())
     }
 
     fn flush(&mut self) -> io::Result<()> {

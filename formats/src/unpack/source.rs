@@ -52,18 +52,12 @@ impl Source {
 
     /// A handle that starts at `position`.
     pub fn at(&self, position: u64) -> Source {
-        Source {
-            position,
-            ..self.clone()
-        }
+        Source { position, ..self.clone() }
     }
 
     /// A handle whose reads do not count as progress.
     pub fn uncounted(&self) -> Source {
-        Source {
-            read: Arc::default(),
-            ..self.clone()
-        }
+        Source { read: Arc::default(), ..self.clone() }
     }
 }
 
@@ -81,8 +75,7 @@ impl Read for Source {
         self.position += count as u64;
         // Cap the progress at the file's size, because indexes and headers are read more than once.
         let left = self.size.saturating_sub(self.read.load(Ordering::Relaxed));
-        self.read
-            .fetch_add(left.min(count as u64), Ordering::Relaxed);
+        self.read.fetch_add(left.min(count as u64), Ordering::Relaxed);
         Ok(count)
     }
 }

@@ -28,18 +28,16 @@ pub(super) fn open(source: Source, unpacker: &mut Unpacker) -> io::Result<Stream
     let (workbook, survey) = load(source, &unpacker.limit)?;
     let visible = visible_sheets(&workbook);
     let sheet = match unpacker.options.sheet.take() {
-        Some(wanted) => named(&workbook.sheet_names(), wanted.trim())
-            .cloned()
-            .ok_or_else(|| {
+        Some(wanted) => {
+            named(&workbook.sheet_names(), wanted.trim()).cloned().ok_or_else(|| {
                 invalid(format!(
                     "it has no sheet called {wanted:?}; its sheets are {}",
                     listed(&visible)
                 ))
-            })?,
+            })?
+        }
         None => {
-            let first = visible
-                .first()
-                .ok_or_else(|| invalid("it has no visible sheet"))?;
+            let first = visible.first().ok_or_else(|| invalid("it has no visible sheet"))?;
             if visible.len() > 1 {
                 unpacker.notes.add(&sheet_note(first, &visible));
             }
@@ -108,10 +106,7 @@ impl Sheet {
         let (mut current, mut width, mut bytes) = (0, 0, 0);
         let mut write = |out: &mut dyn Write, number, row: &mut Vec<String>| {
             // Lookups are often copied down beyond the data, where they yield nothing but errors.
-            if row
-                .iter()
-                .all(|cell| cell.is_empty() || cells::is_error(cell))
-            {
+            if row.iter().all(|cell| cell.is_empty() || cells::is_error(cell)) {
                 row.clear();
             } else {
                 merged.fill(number, row)?;
@@ -119,9 +114,8 @@ impl Sheet {
             width = row.len().max(width);
             table::write_row(out, row, width)
         };
-        while let Some(cell) = cells
-            .next_cell_with_formula_metadata()
-            .map_err(|e| damaged(WHAT, e))?
+        while let Some(cell) =
+            cells.next_cell_with_formula_metadata().map_err(|e| damaged(WHAT, e))?
         {
             self.deadline.check()?;
             let (number, column) = cell.pos;
@@ -178,9 +172,8 @@ impl Sheet {
         }
         let cells = self.workbook.worksheet_cells_reader(&self.name);
         let mut cells = cells.map_err(|e| damaged(WHAT, e))?;
-        while let Some(cell) = cells
-            .next_cell_with_formula_metadata()
-            .map_err(|e| damaged(WHAT, e))?
+        while let Some(cell) =
+            cells.next_cell_with_formula_metadata().map_err(|e| damaged(WHAT, e))?
         {
             self.deadline.check()?;
             match &cell.value {
@@ -265,12 +258,7 @@ fn date_time(time: &ExcelDateTime, is_1904: bool) -> Option<String> {
     let millis = (days * 86_400_000.0).round() as i64;
     if time.is_duration() {
         let seconds = millis / 1000;
-        return Some(format!(
-            "{:02}:{:02}:{:02}",
-            seconds / 3600,
-            seconds / 60 % 60,
-            seconds % 60
-        ));
+        return Some(format!("{:02}:{:02}:{:02}", seconds / 3600, seconds / 60 % 60, seconds % 60));
     }
     // Excel counts 29 February 1900, which did not exist.
     let epoch = match (is_1904, days < 60.0) {
@@ -278,10 +266,7 @@ fn date_time(time: &ExcelDateTime, is_1904: bool) -> Option<String> {
         (false, true) => date(1899, 12, 31),
         (false, false) => date(1899, 12, 30),
     };
-    let local = epoch
-        .at(0, 0, 0, 0)
-        .checked_add(SignedDuration::from_millis(millis))
-        .ok()?;
+    let local = epoch.at(0, 0, 0, 0).checked_add(SignedDuration::from_millis(millis)).ok()?;
     Some(if days < 1.0 {
         local.time().to_string()
     } else if local.time() == Time::midnight() {

@@ -62,11 +62,7 @@ pub(super) fn check(source: &Source, limit: &Limit) -> io::Result<Survey> {
     // Relationships can give the workbook and its sheets any name, in any folder.
     estimate.targets.insert("workbook.xml".to_owned());
     estimate.add_parts(&mut archive, &BTreeSet::from([".rels".to_owned()]), limit)?;
-    let relationships = estimate
-        .targets
-        .iter()
-        .map(|name| format!("{name}.rels"))
-        .collect();
+    let relationships = estimate.targets.iter().map(|name| format!("{name}.rels")).collect();
     estimate.add_parts(&mut archive, &relationships, limit)?;
     let mut parts = std::mem::take(&mut estimate.targets);
     parts.extend(["sharedstrings.xml", "styles.xml", "theme1.xml"].map(str::to_owned));
@@ -118,9 +114,7 @@ fn file_name(path: &str) -> String {
 }
 
 fn too_large(what: impl std::fmt::Display) -> io::Error {
-    invalid(format!(
-        "{what}; copy its values into a new workbook, or save it as CSV"
-    ))
+    invalid(format!("{what}; copy its values into a new workbook, or save it as CSV"))
 }
 
 #[derive(Default)]
@@ -279,9 +273,7 @@ impl Estimate {
             _ => 0,
         };
         if self.styles > STYLES {
-            return Err(too_large(format_args!(
-                "it has more than {STYLES} cell styles"
-            )));
+            return Err(too_large(format_args!("it has more than {STYLES} cell styles")));
         }
         if self.sheets > SHEETS {
             return Err(too_large(format_args!("it has more than {SHEETS} sheets")));

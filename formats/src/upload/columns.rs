@@ -33,32 +33,20 @@ pub(super) struct Column {
 impl Column {
     /// How many of the values are times, if dates are read in this order.
     pub fn times(&self, order: Option<DateOrder>) -> usize {
-        let mapping = Mapping {
-            zone: Some(TimeZone::UTC),
-            date_order: order,
-            ..Mapping::default()
-        };
-        self.values
-            .iter()
-            .filter(|value| mapping.time("", value).is_ok())
-            .count()
+        let mapping =
+            Mapping { zone: Some(TimeZone::UTC), date_order: order, ..Mapping::default() };
+        self.values.iter().filter(|value| mapping.time("", value).is_ok()).count()
     }
 
     pub fn holds_dates(&self) -> bool {
-        let times = self
-            .times(Some(DateOrder::Day))
-            .max(self.times(Some(DateOrder::Month)));
+        let times = self.times(Some(DateOrder::Day)).max(self.times(Some(DateOrder::Month)));
         times * 2 > self.values.len()
     }
 }
 
 impl Layout {
     pub fn read(reader: Stream, format: Format) -> Result<Layout, String> {
-        let mut layout = Layout {
-            format,
-            is_cloud_events: false,
-            columns: Vec::new(),
-        };
+        let mut layout = Layout { format, is_cloud_events: false, columns: Vec::new() };
         match format {
             Format::Csv => layout.read_table(reader)?,
             Format::Cloudevents => layout.read_records(reader)?,
@@ -95,17 +83,12 @@ impl Layout {
                 return;
             }
             None => {
-                self.columns.push(Column {
-                    name: name.to_owned(),
-                    values: Vec::new(),
-                });
+                self.columns.push(Column { name: name.to_owned(), values: Vec::new() });
                 self.columns.len() - 1
             }
         };
         if !value.is_empty() {
-            self.columns[at]
-                .values
-                .push(value.chars().take(VALUE_CHARACTERS).collect());
+            self.columns[at].values.push(value.chars().take(VALUE_CHARACTERS).collect());
         }
     }
 
@@ -150,10 +133,7 @@ impl Layout {
             if let Some(case) = &event.case {
                 self.add(key::CASE, &case.name.text);
                 for attribute in &case.attributes {
-                    self.add(
-                        &format!("{}{}", key::OF_CASE, attribute.key),
-                        &attribute.value.text,
-                    );
+                    self.add(&format!("{}{}", key::OF_CASE, attribute.key), &attribute.value.text);
                 }
             }
             for attribute in &event.attributes {

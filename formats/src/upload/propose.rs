@@ -78,9 +78,8 @@ const NOT_STAGES: [&str; 5] = ["exited", "modified", "updated", "last", "birth"]
 pub(super) fn stages(layout: &Layout) -> Vec<Option<String>> {
     let stage = |column: &Column| {
         let name = &column.name;
-        let activity = STAGE_HEADINGS
-            .iter()
-            .find_map(|(before, after)| between(name, before, after));
+        let activity =
+            STAGE_HEADINGS.iter().find_map(|(before, after)| between(name, before, after));
         match activity.filter(|activity| !activity.contains('=')) {
             Some(activity) => format!("{activity}={name}"),
             None => name.clone(),
@@ -89,11 +88,7 @@ pub(super) fn stages(layout: &Layout) -> Vec<Option<String>> {
     let is_stage = |column: &Column| {
         layout.format == Format::Csv && column.holds_dates() && !is_identifier(column)
     };
-    layout
-        .columns
-        .iter()
-        .map(|column| is_stage(column).then(|| stage(column)))
-        .collect()
+    layout.columns.iter().map(|column| is_stage(column).then(|| stage(column))).collect()
 }
 
 /// Whether the heading names an ID. Such columns are never dates, although ten-digit IDs would parse as Unix times.
@@ -103,34 +98,24 @@ fn is_identifier(column: &Column) -> bool {
 
 pub(super) fn mapping(layout: &Layout, stages: &[Option<String>], mapping: &mut EventLogMapping) {
     let columns: Vec<&Column> = layout.columns.iter().collect();
-    let (dates, others): (Vec<&Column>, Vec<&Column>) = columns
-        .iter()
-        .partition(|column| column.holds_dates() && !is_identifier(column));
+    let (dates, others): (Vec<&Column>, Vec<&Column>) =
+        columns.iter().partition(|column| column.holds_dates() && !is_identifier(column));
     let name =
         |column: Option<&Column>| column.map(|column| column.name.clone()).unwrap_or_default();
 
     let id = headed(&others, &ID);
     let activity = headed(&others, &ACTIVITY);
-    let is_free = |column: &&Column| {
-        ![id, activity]
-            .iter()
-            .flatten()
-            .any(|used| used.name == column.name)
-    };
+    let is_free =
+        |column: &&Column| ![id, activity].iter().flatten().any(|used| used.name == column.name);
     let free: Vec<&Column> = others.iter().copied().filter(is_free).collect();
     let by_name = || free.iter().copied().find(|column| is_identifier(column));
-    let customer = headed(&free, &CUSTOMER)
-        .or_else(by_name)
-        .or(free.first().copied());
+    let customer = headed(&free, &CUSTOMER).or_else(by_name).or(free.first().copied());
     mapping.customer = name(customer);
     mapping.identifier = identifier(&mapping.customer);
     mapping.id = name(id);
 
-    let is_stage = |stage: &&String| {
-        !NOT_STAGES
-            .iter()
-            .any(|word| stage.to_lowercase().contains(word))
-    };
+    let is_stage =
+        |stage: &&String| !NOT_STAGES.iter().any(|word| stage.to_lowercase().contains(word));
     let mut stages: Vec<String> = stages.iter().flatten().filter(is_stage).cloned().collect();
     let is_entry = |stage: &String| stage.to_lowercase().contains("entered");
     if stages.iter().filter(|stage| is_entry(stage)).count() > 1 {
@@ -144,25 +129,14 @@ pub(super) fn mapping(layout: &Layout, stages: &[Option<String>], mapping: &mut 
     if is_wide && (activity.is_none() || stages.len() > 2) {
         mapping.stage_columns = stages;
     } else {
-        let rest: Vec<&Column> = free
-            .iter()
-            .copied()
-            .filter(|c| c.name != mapping.customer && !is_clock(c))
-            .collect();
-        let by_values = || {
-            rest.iter()
-                .copied()
-                .filter(|c| distinct(c) > 1)
-                .min_by_key(|c| distinct(c))
-        };
-        mapping.activity = name(
-            activity
-                .or_else(|| headed(&rest, &MAYBE_ACTIVITY))
-                .or_else(by_values),
-        );
-        let time = headed(&dates, &TIME)
-            .or(dates.first().copied())
-            .or_else(|| headed(&columns, &TIME));
+        let rest: Vec<&Column> =
+            free.iter().copied().filter(|c| c.name != mapping.customer && !is_clock(c)).collect();
+        let by_values =
+            || rest.iter().copied().filter(|c| distinct(c) > 1).min_by_key(|c| distinct(c));
+        mapping.activity =
+            name(activity.or_else(|| headed(&rest, &MAYBE_ACTIVITY)).or_else(by_values));
+        let time =
+            headed(&dates, &TIME).or(dates.first().copied()).or_else(|| headed(&columns, &TIME));
         mapping.time = name(time);
         let is_date_only = |value: &String| !value.contains(':') && value.contains(['-', '/', '.']);
         if time.is_some_and(|column| {
@@ -173,12 +147,7 @@ pub(super) fn mapping(layout: &Layout, stages: &[Option<String>], mapping: &mut 
     }
 
     // An order is proposed only if some date rules the other one out.
-    let times = |order| {
-        dates
-            .iter()
-            .map(|column| column.times(Some(order)))
-            .sum::<usize>()
-    };
+    let times = |order| dates.iter().map(|column| column.times(Some(order))).sum::<usize>();
     let order = match times(DateOrder::Day).cmp(&times(DateOrder::Month)) {
         std::cmp::Ordering::Greater => "day",
         std::cmp::Ordering::Less => "month",
@@ -192,10 +161,7 @@ fn headed<'a>(columns: &[&'a Column], headings: &[&str]) -> Option<&'a Column> {
     let heading =
         |column: &Column| squash(&fold(column.name.rsplit('.').next().unwrap_or_default()));
     headings.iter().find_map(|wanted| {
-        let matching = columns
-            .iter()
-            .copied()
-            .filter(|column| heading(column) == *wanted);
+        let matching = columns.iter().copied().filter(|column| heading(column) == *wanted);
         matching.min_by_key(|column| column.name.matches('.').count())
     })
 }
@@ -206,10 +172,7 @@ fn distinct(column: &Column) -> usize {
 
 fn is_clock(column: &Column) -> bool {
     let is_clock = |value: &String| {
-        value.len() <= 12
-            && value
-                .split_once(':')
-                .is_some_and(|(h, _)| h.parse::<u8>().is_ok())
+        value.len() <= 12 && value.split_once(':').is_some_and(|(h, _)| h.parse::<u8>().is_ok())
     };
     !column.values.is_empty() && column.values.iter().all(is_clock)
 }

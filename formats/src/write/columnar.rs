@@ -35,13 +35,7 @@ enum Values {
 }
 
 fn field(column: &Column) -> Result<(Arc<Type>, Buffer), ParquetError> {
-    let text = |logical| {
-        (
-            Physical::BYTE_ARRAY,
-            Some(logical),
-            Values::Texts(Vec::new()),
-        )
-    };
+    let text = |logical| (Physical::BYTE_ARRAY, Some(logical), Values::Texts(Vec::new()));
     let integer = |logical| (Physical::INT64, logical, Values::Integers(Vec::new()));
     let (physical, logical, values) = match column.kind {
         // More tools load a string column than a JSON one.
@@ -66,11 +60,7 @@ impl<W: Write + Send> Parquet<W> {
         let schema = Type::group_type_builder("schema").with_fields(fields);
         let properties = WriterProperties::builder().set_compression(Compression::SNAPPY);
         let (schema, properties) = (Arc::new(schema.build()?), Arc::new(properties.build()));
-        Ok(Parquet {
-            file: SerializedFileWriter::new(out, schema, properties)?,
-            buffers,
-            bytes: 0,
-        })
+        Ok(Parquet { file: SerializedFileWriter::new(out, schema, properties)?, buffers, bytes: 0 })
     }
 
     pub fn write(&mut self, columns: &[Column], row: &[Cell<'_>]) -> io::Result<()> {

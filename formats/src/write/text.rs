@@ -12,11 +12,7 @@ pub(super) struct Csv<W: Write> {
 
 impl<W: Write> Csv<W> {
     pub fn new(columns: &[Column], out: W) -> io::Result<Csv<W>> {
-        let mut csv = Csv {
-            out: BufWriter::new(out),
-            exact: false,
-            escaped: 0,
-        };
+        let mut csv = Csv { out: BufWriter::new(out), exact: false, escaped: 0 };
         let names: Vec<Cell<'_>> = columns.iter().map(|c| Cell::Text(&c.name)).collect();
         csv.write(&names)?;
         Ok(csv)
@@ -95,9 +91,9 @@ impl<W: Write> JsonLines<W> {
             match cell {
                 Cell::Null => out.write_all(b"null")?,
                 // Removing line breaks is safe, because valid JSON has them only between tokens.
-                Cell::Text(json) if column.kind == ColumnType::Json => json
-                    .split(['\r', '\n'])
-                    .try_for_each(|line| out.write_all(line.as_bytes()))?,
+                Cell::Text(json) if column.kind == ColumnType::Json => {
+                    json.split(['\r', '\n']).try_for_each(|line| out.write_all(line.as_bytes()))?
+                }
                 Cell::Text(text) => serde_json::to_writer(&mut *out, text)?,
                 Cell::Integer(number) => write!(out, "{number}")?,
                 Cell::Float(number) => serde_json::to_writer(&mut *out, number)?,

@@ -47,10 +47,8 @@ impl<W: Write + Send> Xlsx<W> {
         let sheet = self.book.add_worksheet_with_constant_memory()?;
         let bold = Format::new().set_bold();
         for (at, column) in (0..count).zip(columns) {
-            let is_wide = matches!(
-                column.kind,
-                ColumnType::Text | ColumnType::Json | ColumnType::Time
-            );
+            let is_wide =
+                matches!(column.kind, ColumnType::Text | ColumnType::Json | ColumnType::Time);
             sheet.set_column_width(at, if is_wide { 22.0 } else { 12.0 })?;
             sheet.write_string_with_format(0, at, &column.name, &bold)?;
         }

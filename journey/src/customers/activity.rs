@@ -80,10 +80,7 @@ pub struct Occurrences {
 
 impl Occurrences {
     pub fn at(time: Time) -> Occurrences {
-        Occurrences {
-            first: time,
-            last: time,
-        }
+        Occurrences { first: time, last: time }
     }
 }
 

@@ -97,20 +97,16 @@ impl Customer {
 
     /// The new entry in `links.latest` after a signal has supplied this identifier.
     fn after_arrival(&self, identifier: &Identifier, occurred: Time) -> Latest {
-        let arrived = |since| Latest {
-            value: identifier.value.clone(),
-            occurred,
-            since: Some(since),
-        };
+        let arrived =
+            |since| Latest { value: identifier.value.clone(), occurred, since: Some(since) };
         match self.links.latest.get(&identifier.name) {
             Some(known) if known.value == identifier.value => known.joined(&arrived(occurred)),
             Some(known) if known.occurred <= occurred => arrived(occurred),
             // This late signal shows that the customer had another address after the current one was first seen, so the
             // current one only dates from when it was last seen.
-            Some(known) if known.began() < occurred => Latest {
-                since: Some(known.occurred),
-                ..known.clone()
-            },
+            Some(known) if known.began() < occurred => {
+                Latest { since: Some(known.occurred), ..known.clone() }
+            }
             Some(known) => known.clone(),
             None => {
                 let mut links = self.links.linked.iter();
@@ -160,11 +156,7 @@ impl Customer {
                 _ => {
                     self.attributes.remove(name);
                     let (occurred, since) = (at, Some(at));
-                    let latest = Latest {
-                        value,
-                        occurred,
-                        since,
-                    };
+                    let latest = Latest { value, occurred, since };
                     self.links.latest.insert(name.to_owned(), latest);
                 }
             }
@@ -179,22 +171,15 @@ impl Customer {
             let Some(value) = own.clone().or_else(|| self.address(name)) else {
                 continue;
             };
-            let fallback = Latest {
-                value,
-                occurred: OLDEST,
-                since: Some(OLDEST),
-            };
-            let mut attribute = self
-                .attributes
-                .remove(name)
-                .filter(|a| a.value.to_text() == fallback.value);
+            let fallback = Latest { value, occurred: OLDEST, since: Some(OLDEST) };
+            let mut attribute =
+                self.attributes.remove(name).filter(|a| a.value.to_text() == fallback.value);
             if own.is_some() {
                 attribute = kept.attributes.get(name).cloned();
             } else if let Some(attribute) = &mut attribute {
                 attribute.occurred = UNDATED;
             }
-            self.attributes
-                .extend(attribute.map(|a| (name.to_owned(), a)));
+            self.attributes.extend(attribute.map(|a| (name.to_owned(), a)));
             let latest = kept.links.latest.get(name).cloned().unwrap_or(fallback);
             self.links.latest.insert(name.to_owned(), latest);
         }
@@ -227,9 +212,7 @@ impl Customer {
         let latest = self.links.latest.get(name);
         let latest = latest.map(|latest| (latest.value.as_str(), latest.began()));
         let all = self.identifiers.iter().filter(|i| i.name == name);
-        let mut all = latest
-            .into_iter()
-            .chain(all.map(|i| (i.value.as_str(), OLDEST)));
+        let mut all = latest.into_iter().chain(all.map(|i| (i.value.as_str(), OLDEST)));
         all.find(|(value, _)| self.is_usable(name, value))
     }
 

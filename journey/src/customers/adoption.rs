@@ -159,8 +159,7 @@ impl Customer {
         let lapsed = latest.past.lapsed;
         latest.past = Past { lapsed, ..past };
         let latest = latest.clone();
-        self.runs
-            .retain(|run| run.slot() != latest.slot() || run.run <= latest.run);
+        self.runs.retain(|run| run.slot() != latest.slot() || run.run <= latest.run);
     }
 
     fn last_number(&self, fact: &EarlyFact) -> u32 {
@@ -200,9 +199,7 @@ pub fn adopt(
     };
     if Feature::CurrentAddress.is_available_at(merge.level) {
         let mut sides = [&before, from].into_iter();
-        let target = merge
-            .target
-            .and_then(|target| sides.find(|side| side.owns(target)));
+        let target = merge.target.and_then(|target| sides.find(|side| side.owns(target)));
         match (target, &merge.link.cause) {
             (Some(kept), LinkCause::Signal { .. }) => into.prefer_addresses(kept),
             _ => into.settle_addresses(from, target, merge.link.at),
@@ -230,16 +227,13 @@ pub fn adopt(
         let runs = before.runs.iter().chain(&from.runs);
         let mut past = Past::before_next(runs.filter(|run| run.slot() == slot));
         if let Some(verdict) = verdict {
-            let ended = verdict
-                .ended
-                .into_iter()
-                .map(|(ends, is_rival)| Superseded {
-                    journey: slot.0.to_owned(),
-                    instance: slot.1.map(str::to_owned),
-                    ends,
-                    continues: survivor,
-                    is_rival,
-                });
+            let ended = verdict.ended.into_iter().map(|(ends, is_rival)| Superseded {
+                journey: slot.0.to_owned(),
+                instance: slot.1.map(str::to_owned),
+                ends,
+                continues: survivor,
+                is_rival,
+            });
             adoption.superseded.extend(ended);
             let key = (slot.0.to_owned(), slot.1.map(str::to_owned));
             adoption.milestones.insert(key, past.milestones.clone());
@@ -296,11 +290,7 @@ fn adopt_slot(
             Some(Box::new(Origin { key, run }))
         };
         if let Some(run) = listed.iter().find(|run| run.run == number) {
-            into.runs.push(Run {
-                run: highest,
-                origin: origin(&run.origin),
-                ..(*run).clone()
-            });
+            into.runs.push(Run { run: highest, origin: origin(&run.origin), ..(*run).clone() });
         }
         if let Some(execution) = moving.clone().find(|e| e.run == number) {
             let mut moved = Execution {

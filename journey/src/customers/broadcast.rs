@@ -161,10 +161,9 @@ impl Schedule {
             (Ok(time), false) => (time, time),
             (Ok(_), true) => return Err("a local time cannot have a UTC offset".to_owned()),
             (Err(_), false) => in_zone(zone_or_utc(zone)).map(|time| (time, time))?,
-            (Err(_), true) => (
-                in_zone(TimeZone::fixed(FIRST_ZONE))?,
-                in_zone(TimeZone::fixed(LAST_ZONE))?,
-            ),
+            (Err(_), true) => {
+                (in_zone(TimeZone::fixed(FIRST_ZONE))?, in_zone(TimeZone::fixed(LAST_ZONE))?)
+            }
         };
         if last < now {
             let place = if is_local { " in every time zone" } else { "" };

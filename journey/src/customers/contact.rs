@@ -192,11 +192,7 @@ fn time_of_day<'de, D: Deserializer<'de>>(from: D) -> Result<civil::Time, D::Err
             "{text:?} is not a valid time of day: expected one such as \"21:00\""
         ))
     };
-    let padded = if text.find(':') == Some(1) {
-        format!("0{text}")
-    } else {
-        text.clone()
-    };
+    let padded = if text.find(':') == Some(1) { format!("0{text}") } else { text.clone() };
     padded.parse().map_err(|_| expected())
 }
 
@@ -223,21 +219,17 @@ impl ContactPolicy {
         let mut of = of.chain(self.quiet.iter().map(|quiet| &quiet.of));
         if of.any(Vec::is_empty) {
             return Err(
-                "`of` is empty: expected email, or the names of endpoints or calls".to_owned(),
+                "`of` is empty: expected email, or the names of endpoints or calls".to_owned()
             );
         }
         if self.quiet.iter().any(|quiet| quiet.from == quiet.to) {
             return Err(
-                "`from` and `to` are the same time, so the whole day would be quiet".to_owned(),
+                "`from` and `to` are the same time, so the whole day would be quiet".to_owned()
             );
         }
-        if self
-            .caps
-            .iter()
-            .any(|cap| cap.at_most == 0 && cap.postpone == Some(true))
-        {
+        if self.caps.iter().any(|cap| cap.at_most == 0 && cap.postpone == Some(true)) {
             return Err(
-                "a cap with `at_most: 0` never clears, so it cannot postpone messages".to_owned(),
+                "a cap with `at_most: 0` never clears, so it cannot postpone messages".to_owned()
             );
         }
         let is_unused = |cap: &Cap| cap.max_delay.is_some() && cap.delay_limit().is_none();
@@ -260,31 +252,21 @@ impl ContactPolicy {
 
     /// A warning for each name that is neither email nor one of the `known` endpoints and calls, and so limits nothing.
     pub fn unknown_names(&self, known: &BTreeSet<&str>) -> Vec<String> {
-        let unknown = self
-            .names()
-            .filter(|name| *name != EMAIL && !known.contains(name.as_str()));
+        let unknown = self.names().filter(|name| *name != EMAIL && !known.contains(name.as_str()));
         let warning = |name: &String| {
             let near = crate::problem::nearest(name, known.iter().copied().chain([EMAIL]));
             format!(
                 "`{}` is not `email`, an endpoint or a call of a published journey, so it limits nothing yet{}",
                 crate::problem::short(name),
-                near.map(|near| format!("; did you mean `{near}`?"))
-                    .unwrap_or_default()
+                near.map(|near| format!("; did you mean `{near}`?")).unwrap_or_default()
             )
         };
-        unknown
-            .collect::<BTreeSet<_>>()
-            .into_iter()
-            .map(warning)
-            .collect()
+        unknown.collect::<BTreeSet<_>>().into_iter().map(warning).collect()
     }
 
     /// The longest period of the caps on a channel; `None` if it has no cap.
     pub fn looks_back(&self, channel: &str) -> Option<Span> {
-        let caps = self
-            .caps
-            .iter()
-            .filter(|cap| cap.of.iter().any(|name| name == channel));
+        let caps = self.caps.iter().filter(|cap| cap.of.iter().any(|name| name == channel));
         caps.map(|cap| cap.within).max()
     }
 
@@ -338,10 +320,7 @@ impl ContactPolicy {
     ) -> Option<Time> {
         let mut position = Position::default();
         for _ in 0..PREDICTED_WAITS {
-            at = match self
-                .judge(what, sent, position, at, own)
-                .by(deadline, position)
-            {
+            at = match self.judge(what, sent, position, at, own).by(deadline, position) {
                 Verdict::Send => return Some(at),
                 Verdict::Skip { .. } => break,
                 Verdict::Wait { until, .. } => until,
@@ -419,9 +398,7 @@ impl Quiet {
     /// The end of the current quiet period, or `None` outside quiet hours.
     fn ends(&self, now: Time, own: Option<&TimeZone>) -> Option<(Time, String)> {
         let zone = own.unwrap_or(&self.zone);
-        let local = Timestamp::from_microsecond(now.0)
-            .ok()?
-            .to_zoned(zone.clone());
+        let local = Timestamp::from_microsecond(now.0).ok()?.to_zoned(zone.clone());
         let time = local.time();
         let over_night = self.from > self.to;
         let quiet = match over_night {
@@ -464,10 +441,7 @@ quiet:
 
     fn judge(what: &str, sent: &[(&str, &str)], now: &str, zone: Option<&str>) -> Verdict {
         let policy = ContactPolicy::read(POLICY).expect("a policy");
-        let sent: Vec<_> = sent
-            .iter()
-            .map(|(what, when)| ((*what).to_owned(), at(when)))
-            .collect();
+        let sent: Vec<_> = sent.iter().map(|(what, when)| ((*what).to_owned(), at(when))).collect();
         let zone = zone.map(|zone| reading::zone(zone).expect("a zone"));
         policy.judge(what, &sent, Position::default(), at(now), zone.as_ref())
     }
@@ -489,18 +463,12 @@ quiet:
             judge("sms", &[today, today, ("sms", noon)], noon, None),
             Verdict::Skip { .. }
         ));
-        assert_eq!(
-            judge("crm", &[today, today, today], noon, None),
-            Verdict::Send
-        );
+        assert_eq!(judge("crm", &[today, today, today], noon, None), Verdict::Send);
     }
 
     #[test]
     fn a_message_waits_for_a_cap_that_is_about_to_clear() {
-        let sent = [
-            ("email", "2026-01-05T12:00:00Z"),
-            ("email", "2026-01-03T12:00:01Z"),
-        ];
+        let sent = [("email", "2026-01-05T12:00:00Z"), ("email", "2026-01-03T12:00:01Z")];
         let verdict = judge("email", &sent, "2026-01-10T12:00:00Z", None);
         let clears = at("2026-01-10T12:00:01Z");
         assert!(matches!(verdict, Verdict::Wait { until, .. } if until == clears));
@@ -515,16 +483,10 @@ quiet:
         let (now, most) = (at("2026-01-10T12:00:00Z"), limits::POSTPONED_MESSAGES);
         let sent = [(EMAIL.to_owned(), now)];
         let with = |sent, newer| {
-            let position = Position {
-                newer,
-                ..Position::default()
-            };
+            let position = Position { newer, ..Position::default() };
             policy.judge(EMAIL, sent, position, now, None)
         };
-        assert!(matches!(
-            with(&sent[..], most - 1),
-            Verdict::Postpone { .. }
-        ));
+        assert!(matches!(with(&sent[..], most - 1), Verdict::Postpone { .. }));
         assert!(matches!(with(&sent[..], most), Verdict::Skip { .. }));
         assert_eq!(with(&[], most), Verdict::Send);
     }
@@ -538,24 +500,12 @@ quiet:
         };
         // Amsterdam is an hour ahead in winter
         assert_eq!(until("2026-01-10T19:59:59Z", None), None);
-        assert_eq!(
-            until("2026-01-10T20:00:00Z", None),
-            Some(at("2026-01-11T07:00:00Z"))
-        );
-        assert_eq!(
-            until("2026-01-11T06:59:59Z", None),
-            Some(at("2026-01-11T07:00:00Z"))
-        );
+        assert_eq!(until("2026-01-10T20:00:00Z", None), Some(at("2026-01-11T07:00:00Z")));
+        assert_eq!(until("2026-01-11T06:59:59Z", None), Some(at("2026-01-11T07:00:00Z")));
         assert_eq!(until("2026-01-11T07:00:00Z", None), None);
-        assert_eq!(
-            until("2026-01-10T20:00:00Z", Some("America/New_York")),
-            None
-        );
+        assert_eq!(until("2026-01-10T20:00:00Z", Some("America/New_York")), None);
         // The clocks go forward that night.
-        assert_eq!(
-            until("2026-03-28T23:00:00Z", None),
-            Some(at("2026-03-29T06:00:00Z"))
-        );
+        assert_eq!(until("2026-03-28T23:00:00Z", None), Some(at("2026-03-29T06:00:00Z")));
     }
 
     #[test]

@@ -185,11 +185,7 @@ impl Customer {
         }
         let occurred = signal.time.map_or(at, |t| t.min(at));
         consent::apply(self, signal, occurred, &mut change);
-        let limited = || {
-            self.attributes
-                .iter()
-                .filter(|(name, _)| !consent::is_reserved(name))
-        };
+        let limited = || self.attributes.iter().filter(|(name, _)| !consent::is_reserved(name));
         let mut count = limited().count();
         let mut bytes: usize = limited().map(|(name, a)| name.len() + a.value.size()).sum();
         for (name, value) in &signal.attributes {
@@ -213,13 +209,7 @@ impl Customer {
             }
             bytes = after;
             count += usize::from(known.is_none());
-            change.attributes.insert(
-                name.clone(),
-                Attribute {
-                    value: value.clone(),
-                    occurred,
-                },
-            );
+            change.attributes.insert(name.clone(), Attribute { value: value.clone(), occurred });
         }
         change
     }
@@ -282,13 +272,10 @@ impl Customer {
             return;
         }
         if let EventKind::Started { version, .. } = &event.what {
-            self.runs
-                .retain(|r| r.run != run || !r.is_of(journey, instance));
+            self.runs.retain(|r| r.run != run || !r.is_of(journey, instance));
             let earlier = self.runs.iter().filter(|r| r.is_of(journey, instance));
-            let past = Past {
-                ended_by: None,
-                ..Past::before_next(earlier.filter(|r| !r.is_active()))
-            };
+            let past =
+                Past { ended_by: None, ..Past::before_next(earlier.filter(|r| !r.is_active())) };
             self.runs.push(Run {
                 journey: journey.to_owned(),
                 instance: instance.map(str::to_owned),
@@ -305,19 +292,14 @@ impl Customer {
             self.forget_beyond();
             return;
         }
-        let found = self
-            .runs
-            .iter_mut()
-            .find(|r| r.run == run && r.is_of(journey, instance));
+        let found = self.runs.iter_mut().find(|r| r.run == run && r.is_of(journey, instance));
         let Some(found) = found else { return };
         found.past.note(event);
         match &event.what {
             EventKind::Migrated(migrated) => found.version = migrated.version,
             EventKind::Held { .. } => found.status = Status::Held,
             EventKind::Resumed { .. } => found.status = Status::Active,
-            EventKind::Ended {
-                status, outcome, ..
-            } => {
+            EventKind::Ended { status, outcome, .. } => {
                 found.status = *status;
                 found.outcome = outcome.clone();
                 found.ended = Some(event.at);
@@ -328,14 +310,8 @@ impl Customer {
     }
 
     fn forget_older(&mut self, journey: &str, instance: Option<&str>) {
-        let latest = self
-            .runs
-            .iter()
-            .filter(|r| r.is_of(journey, instance))
-            .map(|r| r.run)
-            .max();
-        self.runs
-            .retain(|r| r.is_active() || Some(r.run) == latest || !r.is_of(journey, instance));
+        let latest = self.runs.iter().filter(|r| r.is_of(journey, instance)).map(|r| r.run).max();
+        self.runs.retain(|r| r.is_active() || Some(r.run) == latest || !r.is_of(journey, instance));
     }
 
     /// Drops the earliest-ended runs until the record is within its limit. Ties go by position in the record, which is the

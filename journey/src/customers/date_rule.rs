@@ -102,10 +102,7 @@ impl DateRule {
             Some(Zone::Computed(zone)) => Some(&**zone),
             Some(Zone::Fixed(..)) | None => None,
         };
-        zone.into_iter()
-            .chain([&self.date])
-            .flat_map(fields)
-            .flat_map(reading::sources_of)
+        zone.into_iter().chain([&self.date]).flat_map(fields).flat_map(reading::sources_of)
     }
 
     /// The expression that gives the date, as written.
@@ -125,9 +122,9 @@ impl DateRule {
         let found = short(&value.to_text());
         match base.newest_rules().entry_date(&value, &zone).ok() {
             Some(date) if self.accepts(&date) => None,
-            Some(_) => Some(format!(
-                "`{found}` has no year; store the year, or add `every` to the rule"
-            )),
+            Some(_) => {
+                Some(format!("`{found}` has no year; store the year, or add `every` to the rule"))
+            }
             None => Some(format!("`{found}` is not a valid date; {DATE_FORMS}")),
         }
     }
@@ -236,8 +233,7 @@ impl Calendar<'_> {
     /// The occurrence that was scheduled for `time`. `local` finds it even if the customer's time zone has changed
     /// since.
     pub(crate) fn armed_for(&self, time: Time, local: Option<Time>) -> Option<Occurrence> {
-        self.around(time)
-            .find(|o| o.due == time || (local.is_some() && o.local == local))
+        self.around(time).find(|o| o.due == time || (local.is_some() && o.local == local))
     }
 
     /// The signal that starts the journey at `time`. `rule` makes its ID unique.
@@ -300,11 +296,6 @@ impl Calendar<'_> {
         let follows_zone = matches!(rule.zone, Some(Zone::Computed(_)));
         let local = reading::instant(local, &TimeZone::UTC).filter(|_| follows_zone);
         let local = local.map(|local| local.plus(rule.exact));
-        Some(Occurrence {
-            due,
-            local,
-            day,
-            count,
-        })
+        Some(Occurrence { due, local, day, count })
     }
 }

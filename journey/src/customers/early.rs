@@ -86,10 +86,7 @@ pub(crate) fn keep(
     kept.retain(|e| occurred.since(e.occurred) <= limits::LOOKBACK);
     let size = |kept: &[EarlyFact]| kept.iter().map(EarlyFact::size).sum::<usize>();
     while kept.len() > limits::EARLY_FACTS || size(&kept) > limits::EARLY_BYTES {
-        let oldest = kept
-            .iter()
-            .enumerate()
-            .min_by_key(|(n, e)| (e.occurred, *n));
+        let oldest = kept.iter().enumerate().min_by_key(|(n, e)| (e.occurred, *n));
         let Some((oldest, _)) = oldest else { break };
         kept.remove(oldest);
     }
@@ -125,8 +122,7 @@ fn is_for_any(compiled: &Compiled, instance: Option<&str>) -> bool {
 
 fn last_run<'c>(customer: &'c Customer, journey: &str, instance: Option<&str>) -> Option<&'c Run> {
     let runs = customer.runs.iter();
-    runs.filter(|r| r.journey == journey && r.instance.as_deref() == instance)
-        .max_by_key(|r| r.run)
+    runs.filter(|r| r.journey == journey && r.instance.as_deref() == instance).max_by_key(|r| r.run)
 }
 
 impl EarlyFact {
@@ -147,9 +143,7 @@ pub(crate) fn facts_of<'s>(
         prefix.extend(signal.kind.split('.'));
         prefix.pop();
     }
-    let reserved = prefix
-        .first()
-        .is_none_or(|first| limits::RESERVED_APPLICATIONS.contains(first));
+    let reserved = prefix.first().is_none_or(|first| limits::RESERVED_APPLICATIONS.contains(first));
     wanted.filter_map(move |path| {
         let rest = path.0.get(prefix.len()..)?;
         let (first, deeper) = rest.split_first()?;
@@ -159,12 +153,10 @@ pub(crate) fn facts_of<'s>(
         } else {
             return None;
         };
-        let value = deeper
-            .iter()
-            .try_fold(start, |value, segment| match value {
-                Value::Map(map) => map.get(segment),
-                _ => None,
-            })?;
+        let value = deeper.iter().try_fold(start, |value, segment| match value {
+            Value::Map(map) => map.get(segment),
+            _ => None,
+        })?;
         Some((path.to_string(), value))
     })
 }

@@ -34,12 +34,8 @@ pub fn effect(
     let mut plan = plan(catalog, record, key, signal, now);
     // Recording the time of the import does not count as changing the customer.
     plan.change.activity.signals.clear();
-    let before = record
-        .map(|record| record.audiences.clone())
-        .unwrap_or_default();
-    let date_entries = catalog
-        .audiences()
-        .scheduled_since(catalog, &before, &plan.customer);
+    let before = record.map(|record| record.audiences.clone()).unwrap_or_default();
+    let date_entries = catalog.audiences().scheduled_since(catalog, &before, &plan.customer);
     Effect {
         changes: record.is_none_or(|record| plan.change.is_felt(record)),
         left_out: plan.change.left_out,

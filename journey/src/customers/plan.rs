@@ -83,17 +83,9 @@ pub enum PlanPart {
         daily: Option<EntryCap>,
     },
     /// The signal matches, but is not allowed to start or reach an execution.
-    Refused {
-        journey: String,
-        instance: Option<String>,
-        reason: String,
-    },
+    Refused { journey: String, instance: Option<String>, reason: String },
     /// The customer has only an ended execution in this journey.
-    Ended {
-        journey: String,
-        instance: Option<String>,
-        run: u32,
-    },
+    Ended { journey: String, instance: Option<String>, run: u32 },
 }
 
 impl PlanPart {
@@ -115,15 +107,7 @@ pub fn plan(
     signal: &Signal,
     at: Time,
 ) -> Plan {
-    plan_capped(
-        catalog,
-        customer,
-        customer.is_some(),
-        key,
-        signal,
-        Moment::now(at),
-        &|_, _| false,
-    )
+    plan_capped(catalog, customer, customer.is_some(), key, signal, Moment::now(at), &|_, _| false)
 }
 
 /// Like [`plan`], but at a given moment and feature level, and skipping the entry rules whose caps are full.
@@ -138,9 +122,7 @@ pub fn plan_capped(
     is_full: IsFull<'_>,
 ) -> Plan {
     let (at, level, is_new) = (moment.clock(), moment.level, customer.is_none());
-    let mut customer = customer
-        .cloned()
-        .unwrap_or_else(|| Arc::new(Customer::new(key.clone())));
+    let mut customer = customer.cloned().unwrap_or_else(|| Arc::new(Customer::new(key.clone())));
     let mut change = customer.change(signal, at);
     let time = signal.time.map_or(at, |time| time.min(at));
     let seen = catalog.watchers().observe(signal, time, level);
@@ -257,9 +239,7 @@ struct Planning<'a> {
 impl Planning<'_> {
     fn journey(&mut self, customer: &Customer, journey: &str, runs: &[&Run]) {
         let live = self.catalog.entering(journey, &customer.key);
-        let starts = live
-            .as_ref()
-            .is_some_and(|(_, live)| live.starts_on(&self.signal.kind));
+        let starts = live.as_ref().is_some_and(|(_, live)| live.starts_on(&self.signal.kind));
         let mut concerned = false;
         if starts || runs.iter().any(|r| r.is_active()) {
             let state = self.catalog.state(journey);
@@ -308,18 +288,9 @@ impl Planning<'_> {
         let journey = run.journey.clone();
         let part = if run.is_active() {
             self.meets_hold |= self.catalog.holds_timers(&journey);
-            PlanPart::Existing {
-                journey,
-                instance: None,
-                run: run.run,
-                version: run.version,
-            }
+            PlanPart::Existing { journey, instance: None, run: run.run, version: run.version }
         } else {
-            PlanPart::Ended {
-                journey,
-                instance: None,
-                run: run.run,
-            }
+            PlanPart::Ended { journey, instance: None, run: run.run }
         };
         self.parts.push(part);
     }
@@ -327,11 +298,7 @@ impl Planning<'_> {
     /// Adds recently completed runs to `touched`, because the signal may supply a value that their last message needs
     /// in order to render.
     fn touch_completed(&mut self, customer: &Customer) {
-        for run in customer
-            .runs
-            .iter()
-            .filter(|r| r.status == Status::Completed)
-        {
+        for run in customer.runs.iter().filter(|r| r.status == Status::Completed) {
             let restarts = self.parts.iter().any(|part| {
                 matches!(part, PlanPart::Enter { journey, instance, .. }
                     if *journey == run.journey && *instance == run.instance)
@@ -363,9 +330,7 @@ impl Planning<'_> {
     fn existing(&mut self, customer: &Customer, run: &Run, state: JourneyState) -> bool {
         // Evaluate the instance key with the version that the run is on, which may not be the live one.
         let compiled = self.catalog.version(&run.journey, run.version);
-        let instance = compiled
-            .as_ref()
-            .map(|c| instance_of(c, customer, self.signal, self.at));
+        let instance = compiled.as_ref().map(|c| instance_of(c, customer, self.signal, self.at));
         let kind = &self.signal.kind;
         if notice::is_internal(kind) && !compiled.as_ref().is_some_and(|c| c.awaits_notice(kind)) {
             if kind == IMPORTED {
@@ -374,9 +339,7 @@ impl Planning<'_> {
             return false;
         }
         // A signal about an email, such as an open, goes only to the concurrent run that sent that email.
-        if compiled
-            .as_ref()
-            .is_some_and(|c| c.reentry == Reentry::Concurrent)
+        if compiled.as_ref().is_some_and(|c| c.reentry == Reentry::Concurrent)
             && sender::run(self.signal, &run.journey)
                 .is_some_and(|sender| sender != run.public_run())
         {
@@ -435,10 +398,7 @@ impl Planning<'_> {
         if let Some(reason) = closed {
             return self.refuse(journey, instance, reason.to_owned());
         }
-        let last = runs
-            .iter()
-            .filter(|r| r.instance == instance)
-            .max_by_key(|r| r.run);
+        let last = runs.iter().filter(|r| r.instance == instance).max_by_key(|r| r.run);
         if let Some(reason) = last.and_then(|last| reentry_refuses(compiled.reentry, last, self.at))
         {
             return self.refuse(journey, instance, reason);
@@ -478,11 +438,8 @@ impl Planning<'_> {
             Instance::Known(instance) => r.instance == *instance,
             Instance::Unknown | Instance::Wrong(_) => true,
         };
-        let last = runs
-            .iter()
-            .filter(|r| !r.is_active())
-            .filter(mine)
-            .max_by_key(|r| (r.ended, r.run));
+        let last =
+            runs.iter().filter(|r| !r.is_active()).filter(mine).max_by_key(|r| (r.ended, r.run));
         if let Some(run) = last {
             self.parts.push(PlanPart::Ended {
                 journey: run.journey.clone(),
@@ -493,10 +450,6 @@ impl Planning<'_> {
     }
 
     fn refuse(&mut self, journey: &str, instance: Option<String>, reason: String) {
-        self.parts.push(PlanPart::Refused {
-            journey: journey.to_owned(),
-            instance,
-            reason,
-        });
+        self.parts.push(PlanPart::Refused { journey: journey.to_owned(), instance, reason });
     }
 }

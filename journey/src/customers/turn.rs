@@ -113,14 +113,8 @@ fn signal(
     let Context { catalog, key, .. } = *context;
     let (signal, linking_notes) = delivery.cleaned(catalog);
     let signal = &*signal;
-    let moment = Moment {
-        level: context.moment.level,
-        ..Moment::of(signal, context.moment.at)
-    };
-    if record
-        .as_ref()
-        .is_some_and(|r| Engagement::is_redundant(catalog, &r.activity, signal))
-    {
+    let moment = Moment { level: context.moment.level, ..Moment::of(signal, context.moment.at) };
+    if record.as_ref().is_some_and(|r| Engagement::is_redundant(catalog, &r.activity, signal)) {
         return Ok(Prepared::Done(Outcome::Duplicate));
     }
 
@@ -128,15 +122,7 @@ fn signal(
     let recalled = record.as_mut().map(|r| context.recall(r)).transpose()?;
     let is_full = |journey: &str, cap: &_| context.fetched.is_full(journey, cap);
     let exists = context.living().is_some();
-    let mut plan = plan_capped(
-        catalog,
-        record.as_ref(),
-        exists,
-        key,
-        signal,
-        moment,
-        &is_full,
-    );
+    let mut plan = plan_capped(catalog, record.as_ref(), exists, key, signal, moment, &is_full);
     if delivery.only.is_some() {
         plan.parts.retain(|part| delivery.reaches(part));
     }
@@ -172,11 +158,7 @@ fn signal(
     let left_out = changes.change.left_out.iter();
     changes.notes = left_out
         .map(|name| format!("`{name}` was left out: the customer record has no room for it"))
-        .chain(crate::contact::remarks(
-            record.as_deref(),
-            signal,
-            moment.occurred,
-        ))
+        .chain(crate::contact::remarks(record.as_deref(), signal, moment.occurred))
         .chain(linking_notes)
         .collect();
     let mut turn = Turn::new(Purpose::Signal, changes, plan.parts);
@@ -222,9 +204,7 @@ fn enrol(
         && Feature::CompactBroadcasts.is_available_at(context.moment.level)
     {
         let runs =
-            changes
-                .customer
-                .archivable(context.workspace, context.catalog, record.executions);
+            changes.customer.archivable(context.workspace, context.catalog, record.executions);
         if !runs.is_empty() {
             Arc::make_mut(&mut changes.customer).archive(&runs);
             changes.change.archived = Some(runs.into());
@@ -232,19 +212,17 @@ fn enrol(
     }
     let is_full = |journey: &str, cap: &_| context.fetched.is_full(journey, cap);
     let at = context.moment.at;
-    Ok(
-        match enrolment.plan(context.catalog, &changes.customer, at, &is_full) {
-            Ok(entry) => {
-                let planned = vec![entry];
-                context.reserve(&planned, at)?;
-                Prepared::Ask(Turn::new(Purpose::Enrolment, changes, planned))
-            }
-            Err(why @ (Obstacle::Closed | Obstacle::TooManyExecutions)) => {
-                Prepared::Done(Outcome::Refused(why.reason().to_owned()))
-            }
-            Err(why) => Prepared::Done(Outcome::Skipped(why.reason())),
-        },
-    )
+    Ok(match enrolment.plan(context.catalog, &changes.customer, at, &is_full) {
+        Ok(entry) => {
+            let planned = vec![entry];
+            context.reserve(&planned, at)?;
+            Prepared::Ask(Turn::new(Purpose::Enrolment, changes, planned))
+        }
+        Err(why @ (Obstacle::Closed | Obstacle::TooManyExecutions)) => {
+            Prepared::Done(Outcome::Refused(why.reason().to_owned()))
+        }
+        Err(why) => Prepared::Done(Outcome::Skipped(why.reason())),
+    })
 }
 
 impl Turn {
@@ -298,11 +276,7 @@ impl Turn {
             }
         }
         self.is_touching = true;
-        Some(Question {
-            execution: self.touched.next()?,
-            start: None,
-            touched: true,
-        })
+        Some(Question { execution: self.touched.next()?, start: None, touched: true })
     }
 
     /// Records an execution's answer to the last [`Question`]: its events in `part`, and its new state in `after`.
@@ -316,10 +290,7 @@ impl Turn {
             let parts = &mut self.changes.parts;
             parts.retain(|bare| (&bare.journey, &bare.instance, bare.run) != same);
         }
-        if let Some(after) = self
-            .customer()
-            .with_assignments(&part.journey, &part.events)
-        {
+        if let Some(after) = self.customer().with_assignments(&part.journey, &part.events) {
             self.assigned = Some(Arc::new(after));
         }
         self.changes.parts.push(part);
@@ -342,16 +313,10 @@ impl Turn {
             })?;
             let (_, live) = catalog.entering(&part.journey, &changes.customer.key)?;
             let time = late::ending(&live, signal)?.min(changes.moment.at);
-            Some((
-                ExecutionKey::new(part.journey.clone(), part.instance.clone(), part.run),
-                time,
-            ))
+            Some((ExecutionKey::new(part.journey.clone(), part.instance.clone(), part.run), time))
         });
         let endings = endings.collect();
-        self.changes.add_entries(EntryChange {
-            endings,
-            ..EntryChange::default()
-        });
+        self.changes.add_entries(EntryChange { endings, ..EntryChange::default() });
     }
 
     /// Ends the turn for `input`, once every question has been answered.

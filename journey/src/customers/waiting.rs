@@ -46,12 +46,7 @@ pub struct Waiting {
 
 /// Identifies a run within its journey by the key and number that it started with, which a merge does not change.
 pub(crate) fn run_hash(key: &Identifier, instance: Option<&str>, run: u32) -> u64 {
-    hash_of(&[
-        &key.name,
-        &key.value,
-        instance.unwrap_or_default(),
-        &run.to_string(),
-    ])
+    hash_of(&[&key.name, &key.value, instance.unwrap_or_default(), &run.to_string()])
 }
 
 impl Execution {
@@ -129,9 +124,7 @@ impl EntryChange {
                 }
                 let index = next;
                 next += 1;
-                waiting
-                    .received
-                    .extend(taken.started.filter(|_| index <= taken.index));
+                waiting.received.extend(taken.started.filter(|_| index <= taken.index));
                 if index == taken.index {
                     waiting.received.extend(&taken.received);
                     waiting.entry.take_if(|_| taken.spends_entry);

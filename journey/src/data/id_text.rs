@@ -10,10 +10,7 @@ pub struct IdText {
 
 impl Default for IdText {
     fn default() -> IdText {
-        IdText {
-            bytes: [0; 96],
-            len: 0,
-        }
+        IdText { bytes: [0; 96], len: 0 }
     }
 }
 
@@ -75,10 +72,7 @@ mod tests {
     #[test]
     fn numbers_are_written_as_format_writes_them() {
         let powers = (0..64).map(|n| 1 << n).chain((0..20).map(|n| 10u64.pow(n)));
-        for n in powers
-            .flat_map(|n| [n - 1, n])
-            .chain([u64::MAX, 0x0123_4567_89ab_cdef])
-        {
+        for n in powers.flat_map(|n| [n - 1, n]).chain([u64::MAX, 0x0123_4567_89ab_cdef]) {
             let mut text = IdText::default();
             text.hex(n, 1).separator(b'.').hex(n, 16).separator(b'-');
             assert_eq!(text.decimal(n).as_str(), format!("{n:x}.{n:016x}-{n}"));

@@ -17,9 +17,7 @@ impl Identifier {
     /// The name is not a slug of at most 64 bytes, or the value is empty, too long or contains control characters.
     pub fn new(name: &str, value: &str) -> Result<Identifier, String> {
         let slug = name.starts_with(|c: char| c.is_ascii_lowercase())
-            && name
-                .bytes()
-                .all(|b| b.is_ascii_lowercase() || b.is_ascii_digit() || b == b'_');
+            && name.bytes().all(|b| b.is_ascii_lowercase() || b.is_ascii_digit() || b == b'_');
         if !slug || name.len() > limits::IDENTIFIER_NAME_BYTES {
             return Err(format!(
                 "identifier name {:?} is not valid: expected a lower-case letter, then lower-case letters, digits and \
@@ -45,9 +43,7 @@ impl Identifier {
             value = value.to_lowercase().nfc().collect();
         }
         if value.is_empty() {
-            return Err(format!(
-                "identifier `{name}` has an empty value: expected 1 to 256 bytes"
-            ));
+            return Err(format!("identifier `{name}` has an empty value: expected 1 to 256 bytes"));
         }
         if value.len() > limits::IDENTIFIER_VALUE_BYTES {
             return Err(too_long(name, value.len()));
@@ -58,10 +54,7 @@ impl Identifier {
                 u32::from(bad)
             ));
         }
-        Ok(Identifier {
-            name: name.to_owned(),
-            value,
-        })
+        Ok(Identifier { name: name.to_owned(), value })
     }
 }
 
@@ -136,9 +129,7 @@ impl ExecutionId {
     pub fn text(&self) -> IdText {
         let mut text = IdText::default();
         text.hex(self.customer, 16).separator(b'-');
-        text.hex(self.slot, 16)
-            .separator(b'-')
-            .decimal(self.run.into());
+        text.hex(self.slot, 16).separator(b'-').decimal(self.run.into());
         text
     }
 
@@ -196,11 +187,7 @@ impl FromStr for ExecutionId {
         let hex = |part: &str| {
             let plain =
                 part.len() == 16 && part.bytes().all(|b| matches!(b, b'0'..=b'9' | b'a'..=b'f'));
-            if plain {
-                u64::from_str_radix(part, 16).ok()
-            } else {
-                None
-            }
+            if plain { u64::from_str_radix(part, 16).ok() } else { None }
         };
         let mut parts = text.split('-');
         let (Some(customer), Some(slot), Some(run), None) =
@@ -210,11 +197,9 @@ impl FromStr for ExecutionId {
         };
         let number = run.bytes().all(|b| b.is_ascii_digit()) && !run.starts_with('0');
         match (hex(customer), hex(slot), run.parse::<u32>()) {
-            (Some(customer), Some(slot), Ok(run)) if number => Ok(ExecutionId {
-                customer,
-                slot,
-                run,
-            }),
+            (Some(customer), Some(slot), Ok(run)) if number => {
+                Ok(ExecutionId { customer, slot, run })
+            }
             _ => Err(refuse()),
         }
     }
@@ -223,9 +208,7 @@ impl FromStr for ExecutionId {
 /// Whether a text may be the source or the type of a signal: 1 to 128 bytes of `A-Z a-z 0-9 _ . -`.
 pub fn is_name(text: &str) -> bool {
     (1..=limits::SIGNAL_TYPE_BYTES).contains(&text.len())
-        && text
-            .bytes()
-            .all(|b| b.is_ascii_alphanumeric() || matches!(b, b'_' | b'.' | b'-'))
+        && text.bytes().all(|b| b.is_ascii_alphanumeric() || matches!(b, b'_' | b'.' | b'-'))
 }
 
 impl Signal {

@@ -11,9 +11,8 @@ const INTERNATIONAL_DIGITS: RangeInclusive<usize> = 7..=15;
 const DIALLED_DIGITS: RangeInclusive<usize> = 7..=18;
 /// The longest text that is parsed as a single phone number.
 const TEXT_BYTES: usize = 256;
-const SCHEMES: [&str; 11] = [
-    "tel", "sms", "mms", "rcs", "whatsapp", "viber", "signal", "callto", "phone", "mobile", "wa",
-];
+const SCHEMES: [&str; 11] =
+    ["tel", "sms", "mms", "rcs", "whatsapp", "viber", "signal", "callto", "phone", "mobile", "wa"];
 /// The zeros of the Latin, Arabic-Indic, Persian, Devanagari, Bengali and Thai digits.
 const ZEROS: [char; 6] = ['0', '\u{660}', '\u{6f0}', '\u{966}', '\u{9e6}', '\u{e50}'];
 
@@ -59,8 +58,7 @@ impl Phone {
         let words: Vec<&str> = text.split_whitespace().collect();
         let is_number_part = |word: &str| {
             let word = after_scheme(word).unwrap_or(word);
-            word.chars()
-                .all(|c| c == '+' || is_punctuation(c) || digit(c).is_some())
+            word.chars().all(|c| c == '+' || is_punctuation(c) || digit(c).is_some())
         };
         let mut found = Vec::new();
         for run in words.split(|word| !is_number_part(word)) {

@@ -68,9 +68,9 @@ impl Reason<'_> {
             TIME_REPAIR | BACKDATED_CONSENT => Reason::TimeCorrected,
             _ if text.starts_with(CANCELLED) => Reason::Cancelled,
             _ if text.starts_with(AWAITS_WAKE) => Reason::AwaitsWake(&text[AWAITS_WAKE.len()..]),
-            _ if text.starts_with(WOKEN) => text[WOKEN.len()..]
-                .parse()
-                .map_or(Reason::Other, Reason::Woken),
+            _ if text.starts_with(WOKEN) => {
+                text[WOKEN.len()..].parse().map_or(Reason::Other, Reason::Woken)
+            }
             _ if text.starts_with('`') => Reason::Uncomputable(&text[1..]),
             _ => Reason::Other,
         }

@@ -26,9 +26,7 @@ impl Time {
     /// # Errors
     /// The text is not a valid timestamp. Returns the parser's message.
     pub fn parse(text: &str) -> Result<Time, String> {
-        text.parse::<jiff::Timestamp>()
-            .map(|t| Time(t.as_microsecond()))
-            .map_err(|e| e.to_string())
+        text.parse::<jiff::Timestamp>().map(|t| Time(t.as_microsecond())).map_err(|e| e.to_string())
     }
 }
 
@@ -48,11 +46,7 @@ impl fmt::Display for Span {
         if self.0 < 0 {
             f.write_str("-")?;
         }
-        for (unit, micros) in [
-            ("d", 86_400_000_000),
-            ("h", 3_600_000_000),
-            ("m", 60_000_000),
-        ] {
+        for (unit, micros) in [("d", 86_400_000_000), ("h", 3_600_000_000), ("m", 60_000_000)] {
             if left >= micros {
                 write!(f, "{}{unit}", left / micros)?;
                 left %= micros;

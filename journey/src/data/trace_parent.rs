@@ -46,11 +46,7 @@ impl TraceParent {
             0 | 0xff => return None,
             _ => flags & SAMPLED,
         };
-        (trace != [0; 16] && parent != [0; 8]).then_some(TraceParent {
-            trace,
-            parent,
-            flags,
-        })
+        (trace != [0; 16] && parent != [0; 8]).then_some(TraceParent { trace, parent, flags })
     }
 }
 

@@ -66,10 +66,7 @@ impl Value {
             }
             (Value::Map(one), Value::Map(other)) => {
                 one.len() == other.len()
-                    && one
-                        .iter()
-                        .zip(other)
-                        .all(|((a, x), (b, y))| a == b && x.same(y))
+                    && one.iter().zip(other).all(|((a, x), (b, y))| a == b && x.same(y))
             }
             (one, other) => one == other,
         }

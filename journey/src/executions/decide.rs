@@ -272,20 +272,12 @@ impl Moment {
 
     /// The moment for firing a timer that [`crate::owed::next_replay`] found due by `until`.
     pub fn replay(until: Time, at: Time) -> Moment {
-        Moment {
-            occurred: until.min(at),
-            history: true,
-            ..Moment::now(at)
-        }
+        Moment { occurred: until.min(at), history: true, ..Moment::now(at) }
     }
 
     /// The time that the rules treat as now: the processing time or, for imported history, the event time.
     pub fn clock(&self) -> Time {
-        if self.history {
-            self.occurred.min(self.at)
-        } else {
-            self.at
-        }
+        if self.history { self.occurred.min(self.at) } else { self.at }
     }
 }
 
@@ -309,9 +301,7 @@ pub struct Refusal {
 
 impl Refusal {
     pub(crate) fn new(text: impl fmt::Display) -> Refusal {
-        Refusal {
-            text: text.to_string(),
-        }
+        Refusal { text: text.to_string() }
     }
 }
 
@@ -350,26 +340,16 @@ pub fn decide_and_evolve(
             deciding.customer_changed();
             deciding.render_late();
         }
-        Input::Timer {
-            visit,
-            place,
-            round,
-        } => deciding.timer(visit, place, round),
-        Input::ActionResult {
-            action,
-            attempt,
-            result,
-        } => deciding.action_result(action, attempt, result),
+        Input::Timer { visit, place, round } => deciding.timer(visit, place, round),
+        Input::ActionResult { action, attempt, result } => {
+            deciding.action_result(action, attempt, result)
+        }
         Input::Command(command) => deciding.command(command)?,
         Input::Release => deciding.release(),
     }
     // Unrendered actions may render now: the value they lacked may be an action's result, or may have arrived during a hold.
-    let supplies = |event: &Event| {
-        matches!(
-            event.what,
-            EventKind::Fact { .. } | EventKind::Resumed { .. }
-        )
-    };
+    let supplies =
+        |event: &Event| matches!(event.what, EventKind::Fact { .. } | EventKind::Resumed { .. });
     if !deciding.state.failed.is_empty() && deciding.events.iter().any(supplies) {
         deciding.render_late();
     }
@@ -452,11 +432,7 @@ impl<'a> DecisionBuilder<'a> {
             trace: moment.trace,
         };
         if moment.history {
-            let replay = Replay {
-                now: moment.at,
-                until: moment.clock(),
-                releasing: false,
-            };
+            let replay = Replay { now: moment.at, until: moment.clock(), releasing: false };
             deciding.rewind(replay.until, replay);
         }
         deciding
@@ -485,12 +461,7 @@ impl<'a> DecisionBuilder<'a> {
     /// Records an event and applies it to the state.
     pub(crate) fn emit(&mut self, what: EventKind) {
         self.check_departures(&what);
-        let event = Event {
-            number: self.state.next,
-            at: self.at,
-            occurred: self.occurred,
-            what,
-        };
+        let event = Event { number: self.state.next, at: self.at, occurred: self.occurred, what };
         crate::evolve::evolve(&mut self.state, &event);
         self.events.push(event);
     }
@@ -498,19 +469,11 @@ impl<'a> DecisionBuilder<'a> {
     /// The current stage, or `None` if this version does not have it.
     pub(crate) fn stage(&self) -> Option<&'a Stage> {
         let compiled = self.compiled;
-        compiled
-            .by_name
-            .get(&self.state.visit.stage)
-            .and_then(|n| compiled.stages.get(*n))
+        compiled.by_name.get(&self.state.visit.stage).and_then(|n| compiled.stages.get(*n))
     }
 
     pub(crate) fn scope<'s>(&'s self, signal: Option<&'s Signal>) -> Scope<'s> {
-        Scope {
-            signal,
-            customer: self.customer,
-            execution: Some(&self.state),
-            now: self.at,
-        }
+        Scope { signal, customer: self.customer, execution: Some(&self.state), now: self.at }
     }
 
     /// Whether all the conditions are true. An unknown result counts as false, and an error raises an incident.

@@ -28,12 +28,7 @@ pub fn enter(
     run: u32,
     moment: Moment,
 ) -> Vec<Event> {
-    let first = Start {
-        version,
-        instance: instance.map(str::to_owned),
-        run,
-        stage: 0,
-    };
+    let first = Start { version, instance: instance.map(str::to_owned), run, stage: 0 };
     start(compiled, first, customer, signal, moment)
 }
 
@@ -46,12 +41,7 @@ pub fn start(
     signal: &Signal,
     moment: Moment,
 ) -> Vec<Event> {
-    let Start {
-        version,
-        instance,
-        run,
-        stage,
-    } = start;
+    let Start { version, instance, run, stage } = start;
     let Some(first) = compiled.stages.get(stage) else {
         return Vec::new();
     };

@@ -14,21 +14,11 @@ use std::collections::BTreeMap;
 impl Execution {
     /// Creates the initial state from a `Started` event; `None` for any other event.
     pub fn begin(event: &Event) -> Option<Execution> {
-        let EventKind::Started {
-            journey,
-            version,
-            customer,
-            instance,
-            run,
-            stage,
-        } = &event.what
+        let EventKind::Started { journey, version, customer, instance, run, stage } = &event.what
         else {
             return None;
         };
-        let stamp = Stamp {
-            at: event.at,
-            occurred: event.occurred,
-        };
+        let stamp = Stamp { at: event.at, occurred: event.occurred };
         Some(Execution {
             journey: journey.clone(),
             version: *version,
@@ -41,11 +31,7 @@ impl Execution {
             outcome: None,
             started: stamp,
             ended: None,
-            visit: Visit {
-                number: 1,
-                stage: stage.clone(),
-                began: stamp,
-            },
+            visit: Visit { number: 1, stage: stage.clone(), began: stamp },
             facts: BTreeMap::new(),
             vars: BTreeMap::new(),
             kept: BTreeMap::new(),
@@ -86,19 +72,11 @@ impl Execution {
 
 pub fn evolve(state: &mut Execution, event: &Event) {
     state.next = event.number.saturating_add(1);
-    let stamp = Stamp {
-        at: event.at,
-        occurred: event.occurred,
-    };
+    let stamp = Stamp { at: event.at, occurred: event.occurred };
     match &event.what {
         // `Execution::begin` handles `Started`.
         EventKind::Started { .. } | EventKind::Unmatched { .. } | EventKind::Refused { .. } => {}
-        EventKind::Fact {
-            path,
-            value,
-            occurred,
-            ..
-        } => {
+        EventKind::Fact { path, value, occurred, .. } => {
             let fact = Fact {
                 value: value.clone(),
                 occurred: occurred.unwrap_or(event.occurred),
@@ -115,29 +93,18 @@ pub fn evolve(state: &mut Execution, event: &Event) {
         EventKind::Seen { place, step } => {
             // The signal also cancels the timer of an `absent` trigger at this place.
             let visit = state.visit.number;
-            state
-                .timers
-                .retain(|t| t.visit != visit || t.place != *place);
+            state.timers.retain(|t| t.visit != visit || t.place != *place);
             state
                 .patterns
                 .entry(place.clone())
                 .or_default()
-                .push(RecentSignal {
-                    step: *step,
-                    at: event.at,
-                });
+                .push(RecentSignal { step: *step, at: event.at });
         }
         EventKind::Forgotten { place } => {
             state.patterns.remove(place);
         }
-        EventKind::Moved {
-            to, visit, cause, ..
-        } => {
-            state.visit = Visit {
-                number: *visit,
-                stage: to.clone(),
-                began: stamp,
-            };
+        EventKind::Moved { to, visit, cause, .. } => {
+            state.visit = Visit { number: *visit, stage: to.clone(), began: stamp };
             state.patterns.retain(|key, _| pins::outlives_visit(key));
             state.timers.retain(|t| t.visit == 0);
             state.overdue = false;
@@ -149,61 +116,32 @@ pub fn evolve(state: &mut Execution, event: &Event) {
         }
         EventKind::Migrated(migrated) => migration::apply(state, migrated),
         EventKind::Acted { place } => {
-            let mark = RecentSignal {
-                step: 0,
-                at: event.at,
-            };
+            let mark = RecentSignal { step: 0, at: event.at };
             state.timers.retain(|t| t.place != *place);
             state.patterns.remove(place);
             state.patterns.insert(acted_key(place), vec![mark]);
         }
         EventKind::TimerArmed(timer) => arm(state, timer),
-        EventKind::TimerFired {
-            visit,
-            place,
-            round,
-        }
-        | EventKind::TimerCancelled {
-            visit,
-            place,
-            round,
-        } => {
+        EventKind::TimerFired { visit, place, round }
+        | EventKind::TimerCancelled { visit, place, round } => {
             state.timers.retain(|t| !is(t, *visit, place, *round));
         }
-        EventKind::TimerWaits {
-            visit,
-            place,
-            round,
-        } => {
+        EventKind::TimerWaits { visit, place, round } => {
             let behind = u32::try_from(state.waiting.len()).unwrap_or(u32::MAX);
-            for timer in state
-                .timers
-                .iter_mut()
-                .filter(|t| is(t, *visit, place, *round))
-            {
+            for timer in state.timers.iter_mut().filter(|t| is(t, *visit, place, *round)) {
                 timer.waits = true;
                 timer.behind = behind;
             }
         }
         EventKind::Action(action) => owe(state, event.number, event.at, action),
-        EventKind::Attempted {
-            action,
-            attempt,
-            next,
-            postponed,
-            ..
-        } => {
+        EventKind::Attempted { action, attempt, next, postponed, .. } => {
             for owed in state.owed.iter_mut().filter(|o| o.number == *action) {
                 owed.attempts = *attempt;
                 owed.next = Some(*next);
                 owed.postponed = owed.postponed.or(postponed.then_some(event.at));
             }
         }
-        EventKind::Settled {
-            action,
-            attempt,
-            outcome,
-        } => match outcome {
+        EventKind::Settled { action, attempt, outcome } => match outcome {
             ActionOutcome::Failed { error } => fail(state, *action, *attempt, error, event.at),
             ActionOutcome::Done { .. } | ActionOutcome::Skipped { .. } => {
                 state.owed.retain(|o| o.number != *action);
@@ -215,9 +153,9 @@ pub fn evolve(state: &mut Execution, event: &Event) {
                 owed.claimed = Some(to.clone()).filter(|to| !to.is_empty());
             }
         }
-        EventKind::Retried {
-            action, new_key, ..
-        } => retry(state, *action, new_key.then_some(event.number)),
+        EventKind::Retried { action, new_key, .. } => {
+            retry(state, *action, new_key.then_some(event.number))
+        }
         EventKind::Skipped { action, .. } => {
             state.failed.retain(|f| f.number != *action);
             resolve(state);
@@ -233,11 +171,7 @@ pub fn evolve(state: &mut Execution, event: &Event) {
             // `goal_in_time` unset.
             state.goal_in_time = stage.is_some().then_some(*within);
         }
-        EventKind::Credited {
-            split,
-            group,
-            version,
-        } => {
+        EventKind::Credited { split, group, version } => {
             let mut all = state.experiments.iter_mut();
             let is_it = |a: &Assigned| (&a.split, &a.group, &a.version) == (split, group, version);
             if let Some(assigned) = all.find(|a| is_it(a) && a.open_target().is_some()) {
@@ -265,11 +199,7 @@ pub fn evolve(state: &mut Execution, event: &Event) {
             state.patterns.clone_from(patterns);
             crate::rewind::execution(state, event.at);
         }
-        EventKind::Unrendered {
-            action,
-            error,
-            context,
-        } => state.failed.push(Failed {
+        EventKind::Unrendered { action, error, context } => state.failed.push(Failed {
             number: event.number,
             key: event.number,
             action: action.clone(),
@@ -281,11 +211,7 @@ pub fn evolve(state: &mut Execution, event: &Event) {
         }),
         EventKind::Overdue { .. } => state.overdue = true,
         EventKind::Stalled => state.stalled = true,
-        EventKind::Incident {
-            place,
-            message,
-            action,
-        } => {
+        EventKind::Incident { place, message, action } => {
             let incident = Incident {
                 number: event.number,
                 place: place.clone(),
@@ -295,11 +221,7 @@ pub fn evolve(state: &mut Execution, event: &Event) {
             state.incident = Some(incident);
         }
         EventKind::IncidentCleared { incident, .. } => {
-            if state
-                .incident
-                .as_ref()
-                .is_some_and(|i| i.number == *incident)
-            {
+            if state.incident.as_ref().is_some_and(|i| i.number == *incident) {
                 // An earlier failure that is still unresolved becomes the incident again.
                 state.incident = state.failed.last().map(|failed| Incident {
                     number: event.number,
@@ -314,10 +236,7 @@ pub fn evolve(state: &mut Execution, event: &Event) {
         }
         EventKind::Held { actor, reason } => {
             state.status = Status::Held;
-            state.hold = Some(crate::event::By {
-                actor: actor.clone(),
-                reason: reason.clone(),
-            });
+            state.hold = Some(crate::event::By { actor: actor.clone(), reason: reason.clone() });
         }
         EventKind::Resumed { .. } => {
             state.status = Status::Active;
@@ -338,9 +257,7 @@ pub fn evolve(state: &mut Execution, event: &Event) {
                 timer.behind = timer.behind.saturating_sub(1);
             }
         }
-        EventKind::Ended {
-            status, outcome, ..
-        } => {
+        EventKind::Ended { status, outcome, .. } => {
             state.status = *status;
             state.outcome = outcome.clone();
             state.ended = Some(stamp);
@@ -358,9 +275,7 @@ fn is(timer: &Timer, visit: u32, place: &str, round: u32) -> bool {
 
 /// Arms a timer, replacing any timer of the same visit and place.
 fn arm(state: &mut Execution, timer: &Timer) {
-    state
-        .timers
-        .retain(|t| t.visit != timer.visit || t.place != timer.place);
+    state.timers.retain(|t| t.visit != timer.visit || t.place != timer.place);
     state.timers.push(timer.clone());
 }
 

@@ -17,8 +17,7 @@ impl Transition {
 
     /// Whether the transition has an `idle` trigger that names this signal type.
     pub(crate) fn is_restarted_by(&self, kind: &str) -> bool {
-        self.idle()
-            .is_some_and(|(kinds, _)| kinds.iter().any(|named| named == kind))
+        self.idle().is_some_and(|(kinds, _)| kinds.iter().any(|named| named == kind))
     }
 }
 

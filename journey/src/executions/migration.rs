@@ -172,11 +172,7 @@ impl<'a> Versions<'a> {
             Some(target) => Err(Refusal::new(format_args!(
                 "stage `{stage}` maps to `{}`, which is {} in version {to}: map it to a stage in which customers wait",
                 target.name,
-                if target.end.is_some() {
-                    "an end"
-                } else {
-                    "a split"
-                }
+                if target.end.is_some() { "an end" } else { "a split" }
             ))),
             None => Err(Refusal::new(format_args!(
                 "stage `{stage}` has no counterpart in version {to}: map it to one of that version's stages"

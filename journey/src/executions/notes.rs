@@ -74,12 +74,7 @@ impl<'a> NoteKey<'a> {
     }
 
     fn write(self, value: Value, changed: bool, occurred: Option<Time>) -> EventKind {
-        EventKind::Fact {
-            path: self.path(),
-            value,
-            changed,
-            occurred,
-        }
+        EventKind::Fact { path: self.path(), value, changed, occurred }
     }
 }
 
@@ -139,10 +134,9 @@ impl Progress {
             return Some(Progress::Active(number(fields.get("visit")?)?, *at));
         }
         match (fields.get("date")?, fields.get("rounds")?) {
-            (Value::Timestamp(date), Value::List(sent)) => Some(Self::Reminded(
-                *date,
-                sent.iter().flat_map(number).collect(),
-            )),
+            (Value::Timestamp(date), Value::List(sent)) => {
+                Some(Self::Reminded(*date, sent.iter().flat_map(number).collect()))
+            }
             _ => None,
         }
     }
@@ -177,10 +171,7 @@ pub(crate) fn wake(awaits: bool) -> EventKind {
 /// listed.
 pub(crate) fn untimed(state: &Execution) -> Option<EventKind> {
     let (last, earlier) = state.waiting.split_last()?;
-    let marked = earlier
-        .iter()
-        .filter(|signal| state.is_untimed(signal))
-        .chain([last]);
+    let marked = earlier.iter().filter(|signal| state.is_untimed(signal)).chain([last]);
     let times = Vec::from_iter(marked.filter_map(|signal| signal.time.map(Value::Timestamp)));
     (times.len() <= UNTIMED_SIGNALS)
         .then(|| NoteKey::Untimed.write(Value::List(times), false, None))

@@ -48,11 +48,7 @@ pub fn next_timer(state: &Execution) -> Option<&Timer> {
 
 /// The earliest of the timers that came due during a hold.
 pub(crate) fn first_overdue(state: &Execution) -> Option<&Timer> {
-    state
-        .timers
-        .iter()
-        .filter(|t| t.waits)
-        .min_by_key(|t| t.due)
+    state.timers.iter().filter(|t| t.waits).min_by_key(|t| t.due)
 }
 
 /// The first `wanted` timer that imported history left overdue and that was due by `until`. Fire it with
@@ -63,9 +59,7 @@ pub fn next_replay(
     wanted: impl Fn(&Timer) -> bool,
 ) -> Option<&Timer> {
     let timers = state.timers.iter();
-    timers
-        .filter(|t| t.replay_at.is_some() && t.due <= until && wanted(t))
-        .min_by_key(|t| t.due)
+    timers.filter(|t| t.replay_at.is_some() && t.due <= until && wanted(t)).min_by_key(|t| t.due)
 }
 
 /// Among a customer's executions, the earliest timer that imported history left overdue and that was due by `until`. Skips timers

@@ -73,11 +73,7 @@ impl fmt::Display for Fate {
             Fate::Refused { reason } => return write!(f, ": {reason}"),
             Fate::Recorded | Fate::Unmatched | Fate::Held | Fate::Ended => return Ok(()),
         };
-        if via.is_empty() {
-            Ok(())
-        } else {
-            write!(f, " via {}", via.join(", "))
-        }
+        if via.is_empty() { Ok(()) } else { write!(f, " via {}", via.join(", ")) }
     }
 }
 
@@ -86,11 +82,7 @@ pub fn fate(events: &[Event]) -> Fate {
     let mut path: Vec<&String> = Vec::new();
     let mut start = None;
     let mut exit = None;
-    let mut other = if events.is_empty() {
-        Fate::Ended
-    } else {
-        Fate::Unmatched
-    };
+    let mut other = if events.is_empty() { Fate::Ended } else { Fate::Unmatched };
     for event in events {
         match &event.what {
             EventKind::Started { stage, .. } => start = Some(stage),
@@ -100,23 +92,11 @@ pub fn fate(events: &[Event]) -> Fate {
                 }
                 path.push(to);
             }
-            EventKind::Ended {
-                status: Status::Exited,
-                stage,
-                outcome,
-                ..
-            } => {
-                exit = Some(Fate::Exited {
-                    stage: stage.clone(),
-                    outcome: outcome.clone(),
-                });
+            EventKind::Ended { status: Status::Exited, stage, outcome, .. } => {
+                exit = Some(Fate::Exited { stage: stage.clone(), outcome: outcome.clone() });
             }
             EventKind::SignalWaits(_) if other == Fate::Unmatched => other = Fate::Held,
-            EventKind::Refused { reason, .. } => {
-                other = Fate::Refused {
-                    reason: reason.clone(),
-                }
-            }
+            EventKind::Refused { reason, .. } => other = Fate::Refused { reason: reason.clone() },
             EventKind::Fact { changed: true, .. }
             | EventKind::Variable { changed: true, .. }
             | EventKind::Acted { .. }
@@ -132,19 +112,13 @@ pub fn fate(events: &[Event]) -> Fate {
     let passed = |stages: &[&String]| stages.iter().map(|s| (*s).clone()).collect::<Vec<_>>();
     match (start, exit, path.as_slice()) {
         (None, Some(exited), _) => exited,
-        (Some(stage), _, []) => Fate::Started {
-            stage: stage.clone(),
-            via: Vec::new(),
-        },
-        (Some(_), _, [passes @ .., last]) => Fate::Started {
-            stage: (*last).clone(),
-            via: passed(passes),
-        },
-        (None, None, [first, passes @ .., last]) => Fate::Moved {
-            from: (*first).clone(),
-            to: (*last).clone(),
-            via: passed(passes),
-        },
+        (Some(stage), _, []) => Fate::Started { stage: stage.clone(), via: Vec::new() },
+        (Some(_), _, [passes @ .., last]) => {
+            Fate::Started { stage: (*last).clone(), via: passed(passes) }
+        }
+        (None, None, [first, passes @ .., last]) => {
+            Fate::Moved { from: (*first).clone(), to: (*last).clone(), via: passed(passes) }
+        }
         (None, None, _) => other,
     }
 }

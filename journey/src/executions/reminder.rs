@@ -126,17 +126,9 @@ impl Reminder {
             wait::calendar(date, days, Some(civil::Time::midnight()), &zone)
         };
         let on_the_day = rounds.last().is_some_and(|(due, _)| *due >= date);
-        let expires = if on_the_day && midnight(0)? == date {
-            midnight(1)?
-        } else {
-            date
-        };
+        let expires = if on_the_day && midnight(0)? == date { midnight(1)? } else { date };
         rounds.retain(|(due, _)| *due < expires);
-        Ok(Schedule {
-            date,
-            expires,
-            rounds,
-        })
+        Ok(Schedule { date, expires, rounds })
     }
 
     fn time_zone(&self, base: &Base, scope: &Scope<'_>) -> Result<TimeZone, Miss> {

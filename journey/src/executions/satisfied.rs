@@ -39,10 +39,7 @@ pub(crate) fn satisfied(
     }
     let seen = state.patterns.get(place).map_or(&[][..], Vec::as_slice);
     let visit = &state.visit;
-    let runs = state
-        .timers
-        .iter()
-        .any(|t| t.visit == visit.number && t.place == *place);
+    let runs = state.timers.iter().any(|t| t.visit == visit.number && t.place == *place);
     let has_come = |due: Result<Time, Miss>| {
         due.is_ok_and(|due| due <= scope.now || pins::holds(state, place, due))
     };
@@ -64,11 +61,7 @@ pub(crate) fn satisfied(
                 .any(|(s, next)| s.step == 0 && next.map_or(!runs, |next| next == 0))
         }
         _ if runs => false,
-        Trigger::Absent {
-            after: None,
-            within: wait,
-            ..
-        } => match wait.expression() {
+        Trigger::Absent { after: None, within: wait, .. } => match wait.expression() {
             Some(_) => seen.iter().any(|s| s.step == STAYED_AWAY),
             None => seen.is_empty() && is_over(wait, visit.began.at),
         },

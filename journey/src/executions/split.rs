@@ -191,8 +191,7 @@ pub type Assignments = BTreeMap<(String, String), Assignment>;
 impl Customer {
     /// The customer's group in a split.
     pub fn assignment(&self, journey: &str, split: &str) -> Option<&Assignment> {
-        self.assignments
-            .get(&(journey.to_owned(), split.to_owned()))
+        self.assignments.get(&(journey.to_owned(), split.to_owned()))
     }
 
     /// A copy of the customer with the split assignments in `events` applied, or `None` if there are none. When one signal
@@ -234,10 +233,7 @@ impl Customer {
         for (key, theirs) in &other.assignments {
             // Don't add the other record's `merges_across`: those merges were counted when they happened.
             let merged = match self.assignments.get(key) {
-                None => Assignment {
-                    merges_across: 0,
-                    ..theirs.clone()
-                },
+                None => Assignment { merges_across: 0, ..theirs.clone() },
                 Some(ours) => {
                     let earlier = if theirs.at < ours.at { theirs } else { ours };
                     let across = u32::from(ours.group != theirs.group);

@@ -37,9 +37,7 @@ fn cancel(owed: &Owed, why: &str) -> EventKind {
     EventKind::Settled {
         action: owed.number,
         attempt: owed.attempts.saturating_add(1),
-        outcome: ActionOutcome::Skipped {
-            reason: format!("{CANCELLED}{why}"),
-        },
+        outcome: ActionOutcome::Skipped { reason: format!("{CANCELLED}{why}") },
     }
 }
 
@@ -63,10 +61,7 @@ pub struct Task<'a> {
 impl<'a> Task<'a> {
     /// Reads an action; `None` if it is not a task.
     pub fn of(action: &'a Action) -> Option<Task<'a>> {
-        action.kind.goes_to(Destination::Person).then(|| Task {
-            action,
-            keys: action.fields(),
-        })
+        action.kind.goes_to(Destination::Person).then(|| Task { action, keys: action.fields() })
     }
 
     /// The results that the task accepts; empty if it accepts any.
@@ -90,10 +85,7 @@ impl<'a> Task<'a> {
                 "" => "this task needs an outcome".to_owned(),
                 text => format!("`{}` is not an outcome of this task", short(text)),
             };
-            Refusal::new(format_args!(
-                "{problem}: expected one of {}",
-                names.join(", ")
-            ))
+            Refusal::new(format_args!("{problem}: expected one of {}", names.join(", ")))
         })
     }
 
@@ -145,10 +137,7 @@ fn tested_results(compiled: &Compiled, name: &str) -> Vec<Value> {
             .chain(stage.reminders.iter().map(|r| &r.when))
     });
     let conditions = in_stages.chain(compiled.exit.iter().map(|exit| &exit.when));
-    conditions
-        .flatten()
-        .flat_map(|when| when.compared_with(&path))
-        .collect()
+    conditions.flatten().flat_map(|when| when.compared_with(&path)).collect()
 }
 
 /// The execution as it would be after completing a task now. Nothing is changed.
@@ -169,13 +158,7 @@ pub fn preview(
         expected_visit: None,
         what: completion,
     };
-    let events = decide(
-        compiled,
-        execution,
-        customer,
-        Input::Command(&command),
-        moment,
-    )?;
+    let events = decide(compiled, execution, customer, Input::Command(&command), moment)?;
     let mut after = execution.clone();
     for event in &events {
         evolve(&mut after, event);

@@ -141,10 +141,7 @@ pub fn why_after(
         early: came_too_early(compiled, state, customer, before),
         scope: Scope::of_execution(customer, state, now),
     };
-    let stage = compiled
-        .by_name
-        .get(&state.visit.stage)
-        .and_then(|n| compiled.stages.get(*n));
+    let stage = compiled.by_name.get(&state.visit.stage).and_then(|n| compiled.stages.get(*n));
     let mut explanation = Explanation {
         stage: state.visit.stage.clone(),
         status: state.status,
@@ -163,9 +160,8 @@ pub fn why_after(
         text: String::new(),
     };
     if !state.is_ended() {
-        explanation.ways = stage.map_or(Vec::new(), |s| {
-            s.transitions.iter().map(|t| asking.way(t)).collect()
-        });
+        explanation.ways =
+            stage.map_or(Vec::new(), |s| s.transitions.iter().map(|t| asking.way(t)).collect());
         explanation.exits = compiled.exit.iter().map(|e| asking.exit(e)).collect();
         explanation.deadlines = asking.deadlines(stage);
     }
@@ -236,21 +232,13 @@ impl Asking<'_> {
         let to = self.compiled.stages.get(to);
         let to = to.map_or_else(String::new, |s| s.name.clone());
         let lead = format!("to `{to}`");
-        let mut way = self.describe(
-            &transition.place,
-            to,
-            lead,
-            waits_for,
-            Guard::of(transition),
-        );
+        let mut way = self.describe(&transition.place, to, lead, waits_for, Guard::of(transition));
         if way.opens_at.is_some() && pins::is_kept(self.state, &transition.place) {
-            way.text
-                .push_str("; this time was kept from an earlier version");
+            way.text.push_str("; this time was kept from an earlier version");
         }
         self.explain_wait(transition, &mut way);
         if transition.otherwise {
-            way.text
-                .push_str(": otherwise, once no date or result of this stage is pending");
+            way.text.push_str(": otherwise, once no date or result of this stage is pending");
         }
         let seen = self.state.patterns.get(&transition.place);
         if let (Trigger::Any(kinds), Some(early)) =
@@ -271,32 +259,22 @@ impl Asking<'_> {
         let mut waits_for: Vec<Waiting> = exit
             .on
             .iter()
-            .map(|kind| Waiting::Signal {
-                kind: kind.clone(),
-                where_: where_.clone(),
-                until: None,
-            })
+            .map(|kind| Waiting::Signal { kind: kind.clone(), where_: where_.clone(), until: None })
             .collect();
         if waits_for.is_empty() {
             waits_for.push(Waiting::Condition);
         }
-        let lead = exit
-            .outcome
-            .as_ref()
-            .map_or("exit".to_owned(), |o| format!("exit with outcome `{o}`"));
+        let lead =
+            exit.outcome.as_ref().map_or("exit".to_owned(), |o| format!("exit with outcome `{o}`"));
         let mut way = self.describe(
             &exit.place,
             exit.outcome.clone().unwrap_or_default(),
             lead,
             waits_for,
-            Guard {
-                when: exit.when.as_ref(),
-                sees_signal: true,
-            },
+            Guard { when: exit.when.as_ref(), sees_signal: true },
         );
         if exit.on.is_empty() && exit.when.as_ref().is_some_and(|w| w.uses("signal")) {
-            way.text
-                .push_str("; without `on`, this rule can miss signals that change no value");
+            way.text.push_str("; without `on`, this rule can miss signals that change no value");
         }
         way
     }
@@ -404,16 +382,8 @@ impl Asking<'_> {
             }
             Trigger::Absent { kind, after, .. } => {
                 let until = self.timer(place).map(|t| t.due);
-                let begins = after
-                    .iter()
-                    .filter(|_| until.is_none())
-                    .map(|k| signal(k, None));
-                begins
-                    .chain([Waiting::Absence {
-                        kind: kind.clone(),
-                        until,
-                    }])
-                    .collect()
+                let begins = after.iter().filter(|_| until.is_none()).map(|k| signal(k, None));
+                begins.chain([Waiting::Absence { kind: kind.clone(), until }]).collect()
             }
             Trigger::Idle { kinds, .. } => {
                 let until = self.timer(place).map(|t| t.due);
@@ -438,16 +408,11 @@ impl Asking<'_> {
     }
 
     fn end(&self, within: Option<&Wait>) -> Option<Time> {
-        within?
-            .due(self.state.visit.began.at, &self.compiled.base, &self.scope)
-            .ok()
+        within?.due(self.state.visit.began.at, &self.compiled.base, &self.scope).ok()
     }
 
     fn timer(&self, place: &str) -> Option<&Timer> {
-        self.state
-            .timers
-            .iter()
-            .find(|t| t.visit == self.state.visit.number && t.place == place)
+        self.state.timers.iter().find(|t| t.visit == self.state.visit.number && t.place == place)
     }
 
     fn deadlines(&self, stage: Option<&Stage>) -> Vec<Deadline> {
@@ -456,11 +421,9 @@ impl Asking<'_> {
             let own = stage.map_or(&[][..], |s| &s.deadlines);
             let to = match timer.kind {
                 TimerKind::StageDeadline => own.iter().find(|d| d.place == timer.place),
-                TimerKind::JourneyDeadline => self
-                    .compiled
-                    .deadlines
-                    .iter()
-                    .find(|d| d.place == timer.place),
+                TimerKind::JourneyDeadline => {
+                    self.compiled.deadlines.iter().find(|d| d.place == timer.place)
+                }
                 TimerKind::Repeat | TimerKind::Reminder | TimerKind::Stalled => None,
                 TimerKind::Absent | TimerKind::Delay => continue,
             };

@@ -164,15 +164,9 @@ impl ActionKind {
                 "await",
             ]),
             ActionKind::Signal => Some(&["to", "type", "data", "attributes", "await"]),
-            ActionKind::Webhook => Some(&[
-                "to",
-                "body",
-                "operation",
-                "required",
-                "topic",
-                "only_in_stage",
-                "await",
-            ]),
+            ActionKind::Webhook => {
+                Some(&["to", "body", "operation", "required", "topic", "only_in_stage", "await"])
+            }
             ActionKind::Log
             | ActionKind::Task
             | ActionKind::Update

@@ -73,8 +73,7 @@ pub fn changes(old: Option<&Compiled>, new: &Compiled) -> Changes {
     }
     let gone = old.into_iter().flat_map(|old| &old.stages);
     let gone = gone.filter(|s| find(new, &s.name).is_none());
-    all.stages
-        .extend(gone.map(|s| shown(s, Some(ChangeKind::Removed), Vec::new())));
+    all.stages.extend(gone.map(|s| shown(s, Some(ChangeKind::Removed), Vec::new())));
     all
 }
 
@@ -85,30 +84,22 @@ fn new_counts<'a>(old: &'a Compiled, new: &'a Compiled) -> impl Iterator<Item = 
     let mut counters = DateCounters::default();
     counters.add(old, true);
     counters.add(new, false);
-    new.entry
-        .iter()
-        .enumerate()
-        .filter_map(move |(number, rule)| {
-            let counter = counters.name(&rule.cap.as_ref()?.counter, false);
-            let mut caps = old.entry.iter().filter_map(|rule| rule.cap.as_ref());
-            (!caps.any(|cap| cap.counter == counter)).then(|| Change {
-                kind: ChangeKind::Changed,
-                place: rule.place.clone(),
-                text: format!(
-                    "entries into the live version do not count towards `at_most` of entry rule {}",
-                    number + 1
-                ),
-            })
+    new.entry.iter().enumerate().filter_map(move |(number, rule)| {
+        let counter = counters.name(&rule.cap.as_ref()?.counter, false);
+        let mut caps = old.entry.iter().filter_map(|rule| rule.cap.as_ref());
+        (!caps.any(|cap| cap.counter == counter)).then(|| Change {
+            kind: ChangeKind::Changed,
+            place: rule.place.clone(),
+            text: format!(
+                "entries into the live version do not count towards `at_most` of entry rule {}",
+                number + 1
+            ),
         })
+    })
 }
 
 fn shown(stage: &Stage, kind: Option<ChangeKind>, changes: Vec<Change>) -> StageChange {
-    StageChange {
-        stage: stage.name.clone(),
-        title: stage.title.clone(),
-        kind,
-        changes,
-    }
+    StageChange { stage: stage.name.clone(), title: stage.title.clone(), kind, changes }
 }
 
 /// Maps the places of transitions and deadlines in `old` to those in `new`, omitting any that were removed or lead to a
@@ -125,23 +116,14 @@ pub fn ways(old: &Compiled, new: &Compiled) -> BTreeMap<String, String> {
         }
     };
     let deadlines = parts::deadline_ways;
-    add(
-        deadlines(old, &old.deadlines),
-        deadlines(new, &new.deadlines),
-    );
+    add(deadlines(old, &old.deadlines), deadlines(new, &new.deadlines));
     for before in &old.stages {
         let Some(after) = new.by_name.get(&before.name).map(|n| &new.stages[*n]) else {
             continue;
         };
         add(parts::ways(old, before), parts::ways(new, after));
-        add(
-            parts::group_ways(old, before),
-            parts::group_ways(new, after),
-        );
-        add(
-            deadlines(old, &before.deadlines),
-            deadlines(new, &after.deadlines),
-        );
+        add(parts::group_ways(old, before), parts::group_ways(new, after));
+        add(deadlines(old, &before.deadlines), deadlines(new, &after.deadlines));
     }
     all
 }
@@ -161,12 +143,10 @@ type Alike<'a> = &'a dyn Fn(&Part, &Part) -> bool;
 /// same second field. If each side has only one part, those two are paired.
 fn pairs(old: &[Part], new: &[Part]) -> Vec<Option<usize>> {
     let mut of: Vec<Option<usize>> = vec![None; new.len()];
-    let alike: [Alike<'_>; 4] = [
-        &|a, b| a.fields == b.fields,
-        &|a, b| a.agrees(b, 0),
-        &|a, b| a.agrees(b, 1),
-        &|_, _| old.len() == 1 && new.len() == 1,
-    ];
+    let alike: [Alike<'_>; 4] =
+        [&|a, b| a.fields == b.fields, &|a, b| a.agrees(b, 0), &|a, b| a.agrees(b, 1), &|_, _| {
+            old.len() == 1 && new.len() == 1
+        }];
     for alike in alike {
         for (n, part) in new.iter().enumerate() {
             if of[n].is_none() {
@@ -183,10 +163,9 @@ fn compare(old: &[Part], new: &[Part], into: &mut Vec<Change>) {
     let of = pairs(old, new);
     for (o, part) in old.iter().enumerate() {
         if !of.contains(&Some(o)) {
-            into.push(part.change(
-                ChangeKind::Removed,
-                format!("removed {}: {}", part.title, part.all()),
-            ));
+            into.push(
+                part.change(ChangeKind::Removed, format!("removed {}: {}", part.title, part.all())),
+            );
         }
     }
     for (part, before) in new.iter().zip(&of) {

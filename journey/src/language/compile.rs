@@ -142,10 +142,7 @@ impl Journey {
     /// # Errors
     /// As [`Journey::compile`].
     pub fn compile_published(text: &str) -> Result<Checked, Vec<Problem>> {
-        let earlier = Known {
-            syntax: Syntax::Placeholders,
-            ..Known::default()
-        };
+        let earlier = Known { syntax: Syntax::Placeholders, ..Known::default() };
         let compile = |known: &Known| allowance::waived(|| Journey::compile(text, known));
         compile(&Known::default()).or_else(|problems| compile(&earlier).map_err(|_| problems))
     }
@@ -182,10 +179,9 @@ fn compile(text: &str, known: &Known) -> Result<Checked, Vec<Problem>> {
         }
     }
     match compiled {
-        Some(compiled) if !problems.has_errors() => Ok(Checked {
-            compiled,
-            warnings: problems.finish(),
-        }),
+        Some(compiled) if !problems.has_errors() => {
+            Ok(Checked { compiled, warnings: problems.finish() })
+        }
         _ => Err(problems.finish()),
     }
 }
@@ -244,12 +240,7 @@ impl<'k> Builder<'k> {
     }
 
     fn build(&mut self, definition: &definition::Journey) -> Option<Compiled> {
-        self.at_most(
-            definition.stages.len(),
-            MAX_STAGES,
-            "stages",
-            &definition.place,
-        );
+        self.at_most(definition.stages.len(), MAX_STAGES, "stages", &definition.place);
         self.zone = self.read(definition.zone.as_ref(), crate::reading::zone);
         if definition.zone.is_some() || definition.lookback.is_some() {
             self.features.insert(Feature::ZoneAndLookback);
@@ -267,24 +258,12 @@ impl<'k> Builder<'k> {
         let goal = self.goal(definition);
         let deadlines = self.deadlines(None, definition.deadline.as_ref());
         let identify_by = self.identify_by(definition);
-        let instance_key = definition
-            .instance_key
-            .as_ref()
-            .map(|key| self.expression(key));
+        let instance_key = definition.instance_key.as_ref().map(|key| self.expression(key));
         let reentry = self.reentry(definition.reentry.as_ref());
         let lookback = self.lookback(definition.lookback.as_ref());
         let variables = self.variables(definition);
-        let stages: Vec<_> = definition
-            .stages
-            .iter()
-            .map(|stage| self.stage(stage))
-            .collect();
-        self.at_most(
-            self.texts.facts.len(),
-            MAX_FACTS,
-            "facts mentioned",
-            &definition.place,
-        );
+        let stages: Vec<_> = definition.stages.iter().map(|stage| self.stage(stage)).collect();
+        self.at_most(self.texts.facts.len(), MAX_FACTS, "facts mentioned", &definition.place);
         self.at_most(
             self.texts.happened.len(),
             MAX_LISTED,
@@ -323,9 +302,7 @@ impl<'k> Builder<'k> {
             happened: std::mem::take(&mut self.texts.happened),
             audiences: std::mem::take(&mut self.texts.audiences),
             results: std::mem::take(&mut self.texts.results),
-            facts: Facts {
-                paths: std::mem::take(&mut self.texts.facts),
-            },
+            facts: Facts { paths: std::mem::take(&mut self.texts.facts) },
             features: std::mem::take(&mut self.features),
             wakes_on_customer: false,
             has_literal_tags: self.texts.has_literal_tags,
@@ -343,8 +320,7 @@ impl<'k> Builder<'k> {
 
     fn at_most(&mut self, found: usize, most: usize, what: &str, place: &Location) {
         if found > most {
-            self.problems
-                .error(place, format!("{found} {what}; at most {most} are allowed"));
+            self.problems.error(place, format!("{found} {what}; at most {most} are allowed"));
         }
     }
 
@@ -376,10 +352,7 @@ impl<'k> Builder<'k> {
                 );
             }
             self.listens.insert(kind.text.clone());
-            self.texts
-                .uses
-                .types
-                .push((kind.text.clone(), kind.place.clone()));
+            self.texts.uses.types.push((kind.text.clone(), kind.place.clone()));
         }
         kinds.iter().map(|kind| kind.text.clone()).collect()
     }

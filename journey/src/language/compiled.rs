@@ -99,11 +99,7 @@ impl Compiled {
                 .chain(stage.reminders.iter().flat_map(|r| &r.actions))
                 .chain(stage.transitions.iter().flat_map(|way| &way.actions))
         });
-        self.deadlines
-            .iter()
-            .flat_map(|d| &d.escalate)
-            .chain(&self.on_move)
-            .chain(stages)
+        self.deadlines.iter().flat_map(|d| &d.escalate).chain(&self.on_move).chain(stages)
     }
 
     /// Describes how far back facts count.
@@ -519,9 +515,8 @@ impl FromStr for FactPath {
                 let Some(Ok(segment)) = read.next() else {
                     return Err(refuse("`[` must be followed by text in double quotes"));
                 };
-                let Some(after) = quoted
-                    .get(read.byte_offset()..)
-                    .and_then(|r| r.strip_prefix(']'))
+                let Some(after) =
+                    quoted.get(read.byte_offset()..).and_then(|r| r.strip_prefix(']'))
                 else {
                     return Err(refuse("a `]` is missing"));
                 };
@@ -554,9 +549,7 @@ impl FromStr for FactPath {
 fn is_plain(segment: &str) -> bool {
     !segment.is_empty()
         && !segment.starts_with(|c: char| c.is_ascii_digit())
-        && segment
-            .chars()
-            .all(|c| c.is_ascii_alphanumeric() || c == '_')
+        && segment.chars().all(|c| c.is_ascii_alphanumeric() || c == '_')
 }
 
 /// Quotes the segment as a JSON string, which is also valid CEL.

@@ -101,16 +101,16 @@ impl Node {
                 ));
             }
             NodeKind::Text(text) => Value::String(text),
-            NodeKind::List(list) => Value::List(
-                list.into_iter()
-                    .map(Node::value)
-                    .collect::<Result<_, _>>()?,
-            ),
-            NodeKind::Map(map) => Value::Map(
-                map.into_iter()
-                    .map(|(key, node)| Ok((key.name, node.value()?)))
-                    .collect::<Result<_, String>>()?,
-            ),
+            NodeKind::List(list) => {
+                Value::List(list.into_iter().map(Node::value).collect::<Result<_, _>>()?)
+            }
+            NodeKind::Map(map) => {
+                Value::Map(
+                    map.into_iter()
+                        .map(|(key, node)| Ok((key.name, node.value()?)))
+                        .collect::<Result<_, String>>()?,
+                )
+            }
         })
     }
 }
@@ -140,17 +140,11 @@ pub fn no_break_space(text: &str) -> Option<Unreadable> {
     let is_misplaced = |line: &str| {
         line.trim_start_matches([' ', '-']).starts_with('\u{a0}') || line.contains(":\u{a0}")
     };
-    let (line, found) = (1..)
-        .zip(text.lines())
-        .find(|(_, line)| is_misplaced(line))?;
+    let (line, found) = (1..).zip(text.lines()).find(|(_, line)| is_misplaced(line))?;
     let (column, _) = (1..).zip(found.chars()).find(|(_, c)| *c == '\u{a0}')?;
     let message = "this is a no-break space (U+00A0), but YAML needs an ordinary space; replace it"
         .to_owned();
-    Some(Unreadable {
-        line,
-        column,
-        message,
-    })
+    Some(Unreadable { line, column, message })
 }
 
 /// Sets the rules for unquoted scalars that all our YAML parsers share: `no` and `007` are strings.
@@ -211,19 +205,12 @@ fn unreadable(error: &serde_saphyr::Error) -> Unreadable {
             } else if text.contains("recursion limit") {
                 format!("the text nests deeper than {MAX_DEPTH} levels")
             } else {
-                format!(
-                    "the text cannot be read as YAML: {}",
-                    crate::problem::short(text)
-                )
+                format!("the text cannot be read as YAML: {}", crate::problem::short(text))
             }
         }
     };
     let (line, column) = error.location().map_or((1, 1), |l| place(&l));
-    Unreadable {
-        line,
-        column,
-        message: with_advice(message),
-    }
+    Unreadable { line, column, message: with_advice(message) }
 }
 
 /// Adds advice about quoting, because an expression's commas and brackets end an unquoted string in a flow map.
@@ -255,17 +242,10 @@ fn located(raw: Spanned<Raw>, text: &str) -> Node {
     let span = raw.referenced.span();
     let start = span.byte_offset().and_then(|o| usize::try_from(o).ok());
     let length = span.byte_len().and_then(|l| usize::try_from(l).ok());
-    let slice = start
-        .zip(length)
-        .and_then(|(start, length)| text.get(start..start.saturating_add(length)));
+    let slice =
+        start.zip(length).and_then(|(start, length)| text.get(start..start.saturating_add(length)));
     let word = || slice.map(|s| s.trim_end().to_owned());
-    let mut node = Node {
-        line,
-        column,
-        inner: None,
-        plain: None,
-        kind: NodeKind::Null,
-    };
+    let mut node = Node { line, column, inner: None, plain: None, kind: NodeKind::Null };
     node.kind = match raw.value {
         Raw::Null => NodeKind::Null,
         Raw::Bool(b) => {
@@ -283,21 +263,13 @@ fn located(raw: Spanned<Raw>, text: &str) -> Node {
         Raw::Double(d) => {
             node.plain = word();
             let whole = node.plain.as_deref().is_some_and(|w| {
-                w.trim_start_matches(['-', '+'])
-                    .chars()
-                    .all(|c| c.is_ascii_digit())
+                w.trim_start_matches(['-', '+']).chars().all(|c| c.is_ascii_digit())
             });
-            if whole {
-                NodeKind::TooLarge
-            } else {
-                NodeKind::Double(d)
-            }
+            if whole { NodeKind::TooLarge } else { NodeKind::Double(d) }
         }
         Raw::Text(value) => {
             let verbatim_after = |skip: usize| {
-                start
-                    .and_then(|s| text.get(s + skip..))
-                    .is_some_and(|t| t.starts_with(&value))
+                start.and_then(|s| text.get(s + skip..)).is_some_and(|t| t.starts_with(&value))
             };
             node.inner = match () {
                 () if verbatim_after(0) => Some(column),
@@ -311,14 +283,7 @@ fn located(raw: Spanned<Raw>, text: &str) -> Node {
             map.into_iter()
                 .map(|(key, value)| {
                     let (line, column) = place(&key.referenced);
-                    (
-                        Key {
-                            name: key.value,
-                            line,
-                            column,
-                        },
-                        located(value, text),
-                    )
+                    (Key { name: key.value, line, column }, located(value, text))
                 })
                 .collect(),
         ),
@@ -407,11 +372,7 @@ impl<'de> Visitor<'de> for RawVisitor {
     }
 
     fn visit_f64<E: Error>(self, v: f64) -> Result<Raw, E> {
-        if v.is_finite() {
-            Ok(Raw::Double(v))
-        } else {
-            Err(E::custom("a number must be finite"))
-        }
+        if v.is_finite() { Ok(Raw::Double(v)) } else { Err(E::custom("a number must be finite")) }
     }
 
     fn visit_str<E>(self, v: &str) -> Result<Raw, E> {
@@ -471,14 +432,8 @@ mod tests {
                 "a: [1, 2.5, true, ~, 'x']",
                 "{a@1:1 [1@1:5 2.5@1:8 true@1:13 null@1:19 \"x\"@1:22]@1:4}@1:1",
             ),
-            (
-                "é: x\nb:\n  - c: 1",
-                "{é@1:1 \"x\"@1:4 b@2:1 [{c@3:5 1@3:8}@3:5]@3:3}@1:1",
-            ),
-            (
-                "{\"a\": {\"b\": \"c\"}}",
-                "{a@1:2 {b@1:8 \"c\"@1:13}@1:7}@1:1",
-            ),
+            ("é: x\nb:\n  - c: 1", "{é@1:1 \"x\"@1:4 b@2:1 [{c@3:5 1@3:8}@3:5]@3:3}@1:1"),
+            ("{\"a\": {\"b\": \"c\"}}", "{a@1:2 {b@1:8 \"c\"@1:13}@1:7}@1:1"),
             ("a: 99999999999999999999", "{a@1:1 too large@1:4}@1:1"),
             ("a: 1\na: 2", "{a@1:1 1@1:4 a@2:1 2@2:4}@1:1"),
             ("a: 007", "{a@1:1 \"007\"@1:4}@1:1"),
@@ -513,11 +468,7 @@ mod tests {
         ];
         for (text, expected) in cases {
             let error = read(text).map(|n| shown(&n)).expect_err(expected);
-            assert!(
-                error.message.contains(expected),
-                "{}: {error:?}",
-                crate::problem::short(text)
-            );
+            assert!(error.message.contains(expected), "{}: {error:?}", crate::problem::short(text));
             assert!(error.line >= 1 && error.column >= 1, "{error:?}");
         }
     }

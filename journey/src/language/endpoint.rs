@@ -229,10 +229,8 @@ impl Definition {
         }
         let read = || crate::compile::on_large_stack(|| read::definition(text));
         allowance::limited(read)?.unwrap_or_else(|| {
-            Err(
-                "the definition could not be parsed because of a bug in Sojourn; please report it"
-                    .to_owned(),
-            )
+            Err("the definition could not be parsed because of a bug in Sojourn; please report it"
+                .to_owned())
         })
     }
 

@@ -88,11 +88,7 @@ pub struct Base {
 impl Base {
     /// The settings for reports, which treat nulls and numeric text as audiences do.
     pub(crate) fn for_reports() -> Base {
-        Base {
-            is_lenient: true,
-            reads_attributes: true,
-            ..Base::default()
-        }
+        Base { is_lenient: true, reads_attributes: true, ..Base::default() }
     }
 
     /// Settings with this budget, in UTC.
@@ -111,10 +107,7 @@ impl Base {
     /// A copy that uses these rules for every visit.
     pub(crate) fn with_rules(&self, rules: Rules) -> Base {
         let corrected_from = (rules == Rules::Current).then_some(Time(i64::MIN));
-        Base {
-            corrected_from,
-            ..self.clone()
-        }
+        Base { corrected_from, ..self.clone() }
     }
 
     /// Which release's rules for reading values apply to a visit that started at `began`.
@@ -160,20 +153,12 @@ pub struct Scope<'a> {
 impl<'a> Scope<'a> {
     /// A scope with only a customer, without a signal or an execution.
     pub fn of_customer(customer: &'a Customer, now: Time) -> Self {
-        Scope {
-            signal: None,
-            customer,
-            execution: None,
-            now,
-        }
+        Scope { signal: None, customer, execution: None, now }
     }
 
     /// A scope with an execution but no signal.
     pub fn of_execution(customer: &'a Customer, execution: &'a Execution, now: Time) -> Self {
-        Scope {
-            execution: Some(execution),
-            ..Scope::of_customer(customer, now)
-        }
+        Scope { execution: Some(execution), ..Scope::of_customer(customer, now) }
     }
 }
 
@@ -282,13 +267,7 @@ impl Expression {
         } else {
             Vec::new()
         };
-        Ok(Expression {
-            source: source.to_owned(),
-            node,
-            found: Box::new(found),
-            joined,
-            parts,
-        })
+        Ok(Expression { source: source.to_owned(), node, found: Box::new(found), joined, parts })
     }
 
     /// The value of the expression.
@@ -310,10 +289,7 @@ impl Expression {
     /// # Errors
     /// As [`Expression::eval`].
     pub fn eval_in(&self, zone: &TimeZone, base: &Base, scope: &Scope<'_>) -> Result<Value, Miss> {
-        eval::Eval::new(base, scope)
-            .within(zone)
-            .eval(&self.node)
-            .map(|value| value.into_owned())
+        eval::Eval::new(base, scope).within(zone).eval(&self.node).map(|value| value.into_owned())
     }
 
     /// Whether the condition holds.
@@ -340,9 +316,7 @@ impl Expression {
                 reads_signal: node.reads(tree::Root::Signal),
                 observed: observed::observe(node, state == Holds::Yes, base, scope),
                 state,
-                note: overlooked
-                    .then(|| number_in_text(node, base, scope))
-                    .flatten(),
+                note: overlooked.then(|| number_in_text(node, base, scope)).flatten(),
             }
         };
         if self.parts.is_empty() {
@@ -350,11 +324,7 @@ impl Expression {
         }
         let mut operands = Vec::new();
         outermost(&self.node, self.joined, &mut operands);
-        self.parts
-            .iter()
-            .zip(operands)
-            .map(|(source, node)| part(source, node))
-            .collect()
+        self.parts.iter().zip(operands).map(|(source, node)| part(source, node)).collect()
     }
 
     /// Whether the [`parts`](Expression::parts) are joined by `||`, so that one true part is
@@ -445,19 +415,14 @@ impl Expression {
 fn outermost<'n>(node: &'n Node, joined: split::Joined, into: &mut Vec<&'n Node>) {
     match (node, joined) {
         (Node::And(operands), split::Joined::All) | (Node::Or(operands), split::Joined::Any) => {
-            operands
-                .iter()
-                .for_each(|operand| outermost(operand, joined, into));
+            operands.iter().for_each(|operand| outermost(operand, joined, into));
         }
         _ => into.push(node),
     }
 }
 
 fn refused(message: impl Into<String>) -> Refused {
-    Refused {
-        message: message.into(),
-        place: None,
-    }
+    Refused { message: message.into(), place: None }
 }
 
 fn lowered_by(
@@ -475,14 +440,9 @@ fn lowered_by(
     }
     allowance::spend(source.len(), 0).map_err(refused)?;
     // We lower macros ourselves, so that all of them handle unknown values consistently.
-    let parser = cel::Env::default()
-        .with_optional_support(false)
-        .parser()
-        .error_recovery_limit(4);
+    let parser = cel::Env::default().with_optional_support(false).parser().error_recovery_limit(4);
     let tree = parser
-        .parse(&happened::quote_arguments(&audience::quote_arguments(
-            source,
-        )))
+        .parse(&happened::quote_arguments(&audience::quote_arguments(source)))
         .map_err(|errors| parse_error(source, &errors))?;
     let node = lowering.lower(&tree, 1).map_err(refused)?;
     Ok((node, lowering.found))
@@ -506,17 +466,10 @@ fn parse_error(source: &str, errors: &cel::ParseErrors) -> Refused {
     };
     let message = crate::problem::short(&message);
     let place = (first.pos != (0, 0)).then(|| {
-        let bounded = |n: isize| {
-            u32::try_from(n)
-                .unwrap_or(1)
-                .clamp(1, 1 + source.len() as u32)
-        };
+        let bounded = |n: isize| u32::try_from(n).unwrap_or(1).clamp(1, 1 + source.len() as u32);
         (bounded(first.pos.0), bounded(first.pos.1))
     });
-    Refused {
-        message: format!("is not a valid expression: {message}"),
-        place,
-    }
+    Refused { message: format!("is not a valid expression: {message}"), place }
 }
 
 /// Explains why `==` is false when it compares a number with a numeric string, as in `5 == "5"`.
@@ -547,10 +500,9 @@ fn holds(node: &Node, base: &Base, scope: &Scope<'_>) -> Result<bool, Miss> {
     }
     match eval.eval(node)?.as_ref() {
         Value::Bool(held) => Ok(*held),
-        other => Err(Miss::Error(format!(
-            "a condition must be true or false, found {}",
-            other.kind()
-        ))),
+        other => {
+            Err(Miss::Error(format!("a condition must be true or false, found {}", other.kind())))
+        }
     }
 }
 

@@ -11,11 +11,7 @@ pub fn mermaid(journey: &Compiled) -> String {
     let mut text = String::from("flowchart TD\n");
     for (number, stage) in journey.stages.iter().enumerate() {
         let label = mermaid_text(&label(&stage.title, stage.end.as_deref()));
-        let (open, close) = if stage.end.is_some() {
-            ("([", "])")
-        } else {
-            ("[", "]")
-        };
+        let (open, close) = if stage.end.is_some() { ("([", "])") } else { ("[", "]") };
         line(&mut text, &format!("    s{number}{open}\"{label}\"{close}"));
     }
     if !journey.stages.is_empty() {
@@ -33,10 +29,7 @@ pub fn mermaid(journey: &Compiled) -> String {
             );
         }
         for (name, label) in extras(journey) {
-            line(
-                &mut text,
-                &format!("    {name}([\"{}\"])", mermaid_text(&label)),
-            );
+            line(&mut text, &format!("    {name}([\"{}\"])", mermaid_text(&label)));
         }
     }
     text
@@ -47,25 +40,15 @@ pub fn graphviz(journey: &Compiled) -> String {
     line(&mut text, "    node [shape=box, style=rounded];");
     for (number, stage) in journey.stages.iter().enumerate() {
         let label = dot_text(&label(&stage.title, stage.end.as_deref()));
-        let ends = if stage.end.is_some() {
-            ", peripheries=2"
-        } else {
-            ""
-        };
-        line(
-            &mut text,
-            &format!("    s{number} [label=\"{label}\"{ends}];"),
-        );
+        let ends = if stage.end.is_some() { ", peripheries=2" } else { "" };
+        line(&mut text, &format!("    s{number} [label=\"{label}\"{ends}];"));
     }
     if !journey.stages.is_empty() {
         line(&mut text, "    start [label=\"entry\", shape=circle];");
         for (name, label) in extras(journey) {
             line(
                 &mut text,
-                &format!(
-                    "    {name} [label=\"{}\", shape=ellipse];",
-                    dot_text(&label)
-                ),
+                &format!("    {name} [label=\"{}\", shape=ellipse];", dot_text(&label)),
             );
         }
         for edge in edges(journey) {
@@ -88,10 +71,7 @@ pub fn graphviz(journey: &Compiled) -> String {
 /// Describes a trigger, such as `docs.file.uploaded or desk.ticket.closed`; empty if the transition has only a condition.
 pub(crate) fn trigger(way: &Transition) -> String {
     let within = |within: &Option<Wait>| {
-        within
-            .as_ref()
-            .map(|w| format!(" within {}", w.source))
-            .unwrap_or_default()
+        within.as_ref().map(|w| format!(" within {}", w.source)).unwrap_or_default()
     };
     let entries = |kinds: &[String]| -> Vec<String> {
         let entry = |(n, kind): (usize, &String)| match way.trigger.filter(n) {
@@ -102,32 +82,24 @@ pub(crate) fn trigger(way: &Transition) -> String {
     };
     match &way.trigger {
         Trigger::Any(kinds) => notice::describe_any(kinds),
-        Trigger::All {
-            kinds, within: w, ..
-        } => format!("all of {}{}", entries(kinds).join(", "), within(w)),
-        Trigger::Sequence {
-            kinds, within: w, ..
-        } => format!("{}{}", entries(kinds).join(" then "), within(w)),
-        Trigger::Absent {
-            kind,
-            after: None,
-            within,
-        } => format!("no {kind} within {}", within.source),
-        Trigger::Absent {
-            kind,
-            after: Some(after),
-            within,
-        } => format!("no {kind} within {} after {after}", within.source),
+        Trigger::All { kinds, within: w, .. } => {
+            format!("all of {}{}", entries(kinds).join(", "), within(w))
+        }
+        Trigger::Sequence { kinds, within: w, .. } => {
+            format!("{}{}", entries(kinds).join(" then "), within(w))
+        }
+        Trigger::Absent { kind, after: None, within } => {
+            format!("no {kind} within {}", within.source)
+        }
+        Trigger::Absent { kind, after: Some(after), within } => {
+            format!("no {kind} within {} after {after}", within.source)
+        }
         Trigger::Idle { kinds, period } => {
             format!("no {} for {}", kinds.join(" or "), period.source)
         }
         Trigger::After(wait) => format!("after {}", wait.source),
         Trigger::At(expression) if way.skips_past => {
-            format!(
-                "at {}{}, unless that has passed",
-                short(&expression.source),
-                way.date_suffix()
-            )
+            format!("at {}{}, unless that has passed", short(&expression.source), way.date_suffix())
         }
         Trigger::At(expression) => format!("at {}{}", short(&expression.source), way.date_suffix()),
         Trigger::Condition if way.otherwise => "otherwise".to_owned(),
@@ -158,11 +130,8 @@ struct Edge {
 fn edges(journey: &Compiled) -> Vec<Edge> {
     let mut edges = Vec::new();
     for entry in &journey.entry {
-        let mut label = format!(
-            "{}{}",
-            entry.trigger(),
-            tests(entry.where_.as_ref(), entry.when.as_ref())
-        );
+        let mut label =
+            format!("{}{}", entry.trigger(), tests(entry.where_.as_ref(), entry.when.as_ref()));
         for limit in entry.limits().iter().filter(|limit| !limit.is_empty()) {
             label = format!("{label}, {limit}");
         }
@@ -175,11 +144,7 @@ fn edges(journey: &Compiled) -> Vec<Edge> {
     }
     for (number, stage) in journey.stages.iter().enumerate() {
         for way in &stage.transitions {
-            let stays = if way.to.is_none() {
-                ": act and stay"
-            } else {
-                ""
-            };
+            let stays = if way.to.is_none() { ": act and stay" } else { "" };
             edges.push(Edge {
                 from: format!("s{number}"),
                 to: format!("s{}", way.to.unwrap_or(number)),
@@ -229,16 +194,9 @@ fn edges(journey: &Compiled) -> Vec<Edge> {
         });
     }
     for deadline in &journey.deadlines {
-        let to = deadline
-            .to
-            .map_or_else(|| "expired".to_owned(), |to| format!("s{to}"));
+        let to = deadline.to.map_or_else(|| "expired".to_owned(), |to| format!("s{to}"));
         let label = format!("deadline {}", deadline.after.source);
-        edges.push(Edge {
-            from: "any".to_owned(),
-            to,
-            label,
-            dashed: true,
-        });
+        edges.push(Edge { from: "any".to_owned(), to, label, dashed: true });
     }
     edges
 }
@@ -250,16 +208,9 @@ fn extras(journey: &Compiled) -> Vec<(String, String)> {
         extras.push(("any".to_owned(), "any stage".to_owned()));
     }
     for (number, exit) in journey.exit.iter().enumerate() {
-        extras.push((
-            format!("exit{number}"),
-            label("exited", exit.outcome.as_deref()),
-        ));
+        extras.push((format!("exit{number}"), label("exited", exit.outcome.as_deref())));
     }
-    if journey
-        .deadlines
-        .iter()
-        .any(|deadline| deadline.to.is_none())
-    {
+    if journey.deadlines.iter().any(|deadline| deadline.to.is_none()) {
         extras.push(("expired".to_owned(), "expired".to_owned()));
     }
     extras
@@ -267,8 +218,7 @@ fn extras(journey: &Compiled) -> Vec<(String, String)> {
 
 fn tests(where_: Option<&Expression>, when: Option<&Expression>) -> String {
     let one = |word: &str, test: Option<&Expression>| {
-        test.map(|t| format!(" {word} {}", short(&t.source)))
-            .unwrap_or_default()
+        test.map(|t| format!(" {word} {}", short(&t.source))).unwrap_or_default()
     };
     format!("{}{}", one("where", where_), one("when", when))
 }
@@ -301,10 +251,7 @@ pub fn mermaid_text(text: &str) -> String {
 
 /// Escapes text for a quoted Graphviz string.
 pub fn dot_text(text: &str) -> String {
-    let spaced: String = text
-        .chars()
-        .map(|c| if c.is_control() { ' ' } else { c })
-        .collect();
+    let spaced: String = text.chars().map(|c| if c.is_control() { ' ' } else { c }).collect();
     spaced.replace('\\', "\\\\").replace('"', "\\\"")
 }
 

@@ -25,11 +25,7 @@ use crate::template::Template;
 
 pub(crate) fn lint(definition: &definition::Journey, compiled: &Compiled, problems: &mut Problems) {
     if compiled.entry.is_empty() {
-        problems.warning(
-            &definition.place,
-            "nothing starts an execution",
-            "add a rule to `entry`",
-        );
+        problems.warning(&definition.place, "nothing starts an execution", "add a rule to `entry`");
     }
     flow::lint(definition, compiled, problems);
     branches::lint(definition, compiled, problems);
@@ -78,8 +74,7 @@ fn actions<'a>(
             all.push((list(&written.actions), &way.actions));
         }
     }
-    all.into_iter()
-        .flat_map(|(written, compiled)| written.iter().zip(compiled))
+    all.into_iter().flat_map(|(written, compiled)| written.iter().zip(compiled))
 }
 
 /// All templates in an action's recipient and body.

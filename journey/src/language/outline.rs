@@ -10,14 +10,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// The fields that an [`Outline`] provides.
-pub const FIELDS: [&str; 6] = [
-    "stage_title",
-    "previous_stage",
-    "previous_stage_title",
-    "application",
-    "owner",
-    "url",
-];
+pub const FIELDS: [&str; 6] =
+    ["stage_title", "previous_stage", "previous_stage_title", "application", "owner", "url"];
 
 /// The key under which an `on_move` email stores the details of its move, for rendering its
 /// template later.
@@ -136,10 +130,7 @@ impl Execution {
     /// Adjusts a copy of the execution for rendering, so that it describes the move that an email recorded under [`MOVE`]. The
     /// customer may have moved on by the time that the email is sent.
     #[must_use]
-    #[allow(
-        clippy::wrong_self_convention,
-        reason = "\"as of\" is not a conversion"
-    )]
+    #[allow(clippy::wrong_self_convention, reason = "\"as of\" is not a conversion")]
     pub fn as_of_move(mut self, carried: Option<&Value>) -> Execution {
         let Some(Value::Map(mut fields)) = carried.cloned() else {
             return self;

@@ -5,9 +5,7 @@
 pub fn text() -> String {
     let mut schema = schemars::schema_for!(crate::definition::Journey);
     schema.insert("title".to_owned(), "A journey of Sojourn".into());
-    let transition = schema
-        .get_mut("$defs")
-        .and_then(|defs| defs.get_mut("Transition"));
+    let transition = schema.get_mut("$defs").and_then(|defs| defs.get_mut("Transition"));
     if let Some(transition) = transition {
         // A transition must move the customer or do something.
         let keys = ["to", "do", "keep"].map(|key| serde_json::json!({ "required": [key] }));

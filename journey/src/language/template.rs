@@ -100,11 +100,7 @@ impl Template {
                 return Err(Miss::Error(too_large(MAX_RENDERED)));
             }
         }
-        if missing.is_empty() {
-            Ok(text)
-        } else {
-            Err(Miss::Unknown(missing))
-        }
+        if missing.is_empty() { Ok(text) } else { Err(Miss::Unknown(missing)) }
     }
 
     /// The value of a text that is only `{{ … | json }}`, with its own type; for any other text, the rendered string.
@@ -141,9 +137,7 @@ impl Template {
             }
             Content::Liquid(program) if program.prints_only_json() => {
                 let fragments = complete(program, base, scope, budget)?;
-                let mut values = fragments
-                    .iter()
-                    .filter(|part| matches!(part, Fragment::Value(_)));
+                let mut values = fragments.iter().filter(|part| matches!(part, Fragment::Value(_)));
                 return match (values.next(), values.next()) {
                     (Some(only), None) => {
                         Value::from_json(only.text().as_bytes()).map_err(Miss::Error)
@@ -182,10 +176,7 @@ impl Template {
             Content::Liquid(program) => {
                 let rendered = program.render(base, scope, slots, budget)?;
                 check_sizes(&rendered.fragments)?;
-                if let Some(cause) = rendered
-                    .flattened_by
-                    .filter(|_| rendered.missing.is_empty())
-                {
+                if let Some(cause) = rendered.flattened_by.filter(|_| rendered.missing.is_empty()) {
                     return Err(format!(
                         "the values in a link cannot be encoded after `{}`: apply it before building the link, or use `url_encode` on each value",
                         crate::problem::short(&cause)
@@ -263,10 +254,7 @@ impl Template {
         }
         let read = |placeholder: &'t Placeholder| {
             let (tried, value) = placeholder.choose(base, scope, budget);
-            Reading {
-                expressions: placeholder.expressions().take(tried).collect(),
-                value,
-            }
+            Reading { expressions: placeholder.expressions().take(tried).collect(), value }
         };
         self.placeholders().map(read).collect()
     }
@@ -292,13 +280,8 @@ impl Template {
     /// The template's expressions, including those in fallbacks and tags. Liquid variables are left
     /// out of the names that they report.
     pub fn expressions(&self) -> impl Iterator<Item = &Expression> {
-        let in_liquid = self
-            .program()
-            .into_iter()
-            .flat_map(|program| &program.expressions);
-        self.placeholders()
-            .flat_map(Placeholder::expressions)
-            .chain(in_liquid)
+        let in_liquid = self.program().into_iter().flat_map(|program| &program.expressions);
+        self.placeholders().flat_map(Placeholder::expressions).chain(in_liquid)
     }
 
     /// Whether the output may contain the value of a path that `is_wanted` accepts. Paths that are
@@ -310,8 +293,7 @@ impl Template {
     }
 
     fn has_filter(&self, name: &str) -> bool {
-        self.program()
-            .is_some_and(|program| program.filters.contains(&name))
+        self.program().is_some_and(|program| program.filters.contains(&name))
     }
 
     /// Whether the text uses `| default:`.
@@ -343,9 +325,7 @@ fn complete(
     scope: &Scope<'_>,
     budget: &Budget,
 ) -> Result<Vec<Fragment>, Miss> {
-    let rendered = program
-        .render(base, scope, &[], budget)
-        .map_err(Miss::Error)?;
+    let rendered = program.render(base, scope, &[], budget).map_err(Miss::Error)?;
     match rendered.missing.is_empty() {
         true => Ok(rendered.fragments),
         false => Err(Miss::Unknown(rendered.missing)),

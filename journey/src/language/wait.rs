@@ -50,22 +50,13 @@ pub(crate) enum WaitKind {
     /// A fixed duration, in which a day is always 24 hours.
     Exact(Span),
     /// Calendar days, weeks, months or years in a time zone.
-    Calendar {
-        span: jiff::Span,
-        at: Option<civil::Time>,
-        zone: TimeZone,
-    },
+    Calendar { span: jiff::Span, at: Option<civil::Time>, zone: TimeZone },
     /// A fixed instant.
     Point(Time),
     /// A local date and time, which [`Local`] turns into an instant.
     Date { time: DateTime, zone: TimeZone },
     /// A time that an expression gives, and an offset.
-    Field {
-        field: Expression,
-        offset: Span,
-        at: Option<civil::Time>,
-        zone: TimeZone,
-    },
+    Field { field: Expression, offset: Span, at: Option<civil::Time>, zone: TimeZone },
     /// Time that passes only while business is open.
     Business { span: Span, open: BusinessHours },
 }
@@ -106,12 +97,7 @@ impl Wait {
             WaitKind::Calendar { span, at, zone } => {
                 self.after_days(from, *span, *at, computed.unwrap_or(zone))
             }
-            WaitKind::Field {
-                field,
-                offset,
-                at,
-                zone,
-            } => {
+            WaitKind::Field { field, offset, at, zone } => {
                 let zone = computed.unwrap_or(zone);
                 let value = field.eval_in(zone, base, scope)?;
                 let time = base.rules(scope).time(&value, zone).map_err(|_| {
@@ -209,9 +195,9 @@ impl Wait {
             WaitKind::Business { span, open } => {
                 business_after(last, now, *span, open, computed.unwrap_or(&open.zone))
             }
-            WaitKind::Point(_) | WaitKind::Date { .. } | WaitKind::Field { .. } => Err(
-                Miss::Error("a point in time cannot be an interval".to_owned()),
-            ),
+            WaitKind::Point(_) | WaitKind::Date { .. } | WaitKind::Field { .. } => {
+                Err(Miss::Error("a point in time cannot be an interval".to_owned()))
+            }
         };
         let from = last.max(now);
         // Search for the first round after `from`. A round beyond the supported dates counts as
@@ -324,9 +310,7 @@ fn business(from: Time, span: Span, open: &BusinessHours, zone: &TimeZone) -> Re
         }
         date = date.tomorrow().map_err(|_| beyond())?;
     }
-    Err(Miss::Error(
-        "there are not enough business hours".to_owned(),
-    ))
+    Err(Miss::Error("there are not enough business hours".to_owned()))
 }
 
 #[cfg(test)]

@@ -102,9 +102,7 @@ impl Customer {
         for conflict in &other.links.conflicts {
             links.record(conflict.clone());
         }
-        links
-            .separated
-            .extend(other.links.separated.iter().cloned());
+        links.separated.extend(other.links.separated.iter().cloned());
         let owned: Vec<Identifier> = self.owned().cloned().collect();
         let links = &mut self.links;
         links.conflicts.retain(|c| !owned.contains(&c.identifier));
@@ -131,8 +129,7 @@ impl Customer {
             let newest = self.attributes.get(UNSUBSCRIBED);
             let occurred = newest.map_or(opt_out, |newest| newest.occurred.max(opt_out));
             let value = Value::Bool(true);
-            self.attributes
-                .insert(UNSUBSCRIBED.to_owned(), Attribute { value, occurred });
+            self.attributes.insert(UNSUBSCRIBED.to_owned(), Attribute { value, occurred });
         }
         left_out
     }

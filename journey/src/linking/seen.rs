@@ -10,10 +10,8 @@ impl Settings {
         if !self.is_linkable(&customer.key) {
             return Vec::new();
         }
-        let mut found: Vec<&Identifier> = self
-            .only_seen(customer)
-            .filter(|i| i.name != customer.key.name)
-            .collect();
+        let mut found: Vec<&Identifier> =
+            self.only_seen(customer).filter(|i| i.name != customer.key.name).collect();
         found.sort_by_key(|i| self.rank(&i.name));
         found
     }

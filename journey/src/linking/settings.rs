@@ -176,11 +176,7 @@ impl Settings {
             ));
         };
         identifiers.sort_by_key(|i| self.rank(&i.name));
-        Ok(Some(Route {
-            identifiers,
-            first,
-            notes,
-        }))
+        Ok(Some(Route { identifiers, first, notes }))
     }
 
     /// Like [`Settings::route`], but also rewrites the signal's identifiers: first the selected ones, then those whose
@@ -192,9 +188,7 @@ impl Settings {
         let route = self.route(&signal.identifiers)?;
         if let Some(route) = &route {
             signal.identifiers.retain(|i| self.rank(&i.name).is_none());
-            signal
-                .identifiers
-                .splice(..0, route.identifiers.iter().cloned());
+            signal.identifiers.splice(..0, route.identifiers.iter().cloned());
         }
         Ok(route)
     }

@@ -49,10 +49,7 @@ pub fn order(journey: &Compiled) -> Order {
         let there = by_itself(journey, there);
         let next = there.iter().filter_map(|place| concerns.get(place));
         let next: BTreeSet<&String> = next.flatten().copied().collect();
-        follows.extend(
-            next.into_iter()
-                .map(|second| (first.clone(), second.clone())),
-        );
+        follows.extend(next.into_iter().map(|second| (first.clone(), second.clone())));
     }
     let first = by_itself(journey, BTreeSet::from([JourneyPosition::Before]));
     let starts = first.iter().filter_map(|place| concerns.get(place));
@@ -100,9 +97,11 @@ fn leads(journey: &Compiled, from: JourneyPosition, kind: &str) -> Vec<JourneyPo
             Trigger::All { kinds, .. } | Trigger::Sequence { kinds, .. } if has(kinds, kind) => {
                 to.extend([next, from]);
             }
-            Trigger::Absent {
-                kind: away, after, ..
-            } if away == kind || after.as_deref() == Some(kind) => to.push(from),
+            Trigger::Absent { kind: away, after, .. }
+                if away == kind || after.as_deref() == Some(kind) =>
+            {
+                to.push(from)
+            }
             Trigger::Idle { kinds, .. } if has(kinds, kind) => to.push(from),
             _ => {}
         }
@@ -144,20 +143,14 @@ fn without_signal(journey: &Compiled, stage: &Stage) -> Vec<JourneyPosition> {
         return groups.map(|g| JourneyPosition::Stage(g.to)).collect();
     }
     let waits_for_none = |way: &&Transition| {
-        !matches!(
-            way.trigger,
-            Trigger::Any(_) | Trigger::All { .. } | Trigger::Sequence { .. }
-        )
+        !matches!(way.trigger, Trigger::Any(_) | Trigger::All { .. } | Trigger::Sequence { .. })
     };
     let ways = stage.transitions.iter().filter(waits_for_none);
     let ways = ways.filter_map(|way| way.to.map(JourneyPosition::Stage));
     let deadlines = stage.deadlines.iter().filter_map(|deadline| deadline.to);
     let passed = journey.deadlines.iter();
-    let passed = passed.map(|deadline| {
-        deadline
-            .to
-            .map_or(JourneyPosition::After, JourneyPosition::Stage)
-    });
+    let passed =
+        passed.map(|deadline| deadline.to.map_or(JourneyPosition::After, JourneyPosition::Stage));
     let exits = journey.exit.iter().filter(|exit| exit.on.is_empty());
     ways.chain(deadlines.map(JourneyPosition::Stage))
         .chain(passed)
@@ -218,10 +211,8 @@ stages:
         assert_eq!(follows(text), expected);
         // With re-entry, an entry signal can follow any ending.
         let again = text.replace("mode: never", "mode: after_exit, wait: 1d");
-        let more: Vec<String> = follows(&again)
-            .into_iter()
-            .filter(|one| !expected.contains(&one.as_str()))
-            .collect();
+        let more: Vec<String> =
+            follows(&again).into_iter().filter(|one| !expected.contains(&one.as_str())).collect();
         assert_eq!(more, ["gone form", "payment form"]);
     }
 
@@ -237,9 +228,6 @@ stages:
       - { to: reminded, absent: opened, within: 2d }
   - { stage: reminded, end: reminded }
 ";
-        assert_eq!(
-            follows(text),
-            ["begin sent", "opened opened", "sent opened"]
-        );
+        assert_eq!(follows(text), ["begin sent", "opened opened", "sent opened"]);
     }
 }

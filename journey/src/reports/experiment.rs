@@ -18,9 +18,8 @@ const ALPHA: f64 = 0.05;
 /// differences of a few percentage points.
 const MIXTURE_VARIANCE: f64 = 0.0004;
 /// The chi-squared values with p = 0.001, for 1 to 9 degrees of freedom.
-const CHI_SQUARED: [f64; 9] = [
-    10.828, 13.816, 16.266, 18.467, 20.515, 22.458, 24.322, 26.124, 27.877,
-];
+const CHI_SQUARED: [f64; 9] =
+    [10.828, 13.816, 16.266, 18.467, 20.515, 22.458, 24.322, 26.124, 27.877];
 /// The chi-squared test needs this many expected customers in every group.
 const MIN_EXPECTED: f64 = 5.0;
 
@@ -232,6 +231,5 @@ fn is_mismatched(split: &Split, counts: &SplitTally) -> bool {
     let term = |group: &Group| (size(group) - expected(group)).powi(2) / expected(group);
     let statistic: f64 = split.open_groups().map(term).sum();
     let row = split.open_groups().count().checked_sub(2);
-    row.and_then(|row| CHI_SQUARED.get(row))
-        .is_some_and(|critical| statistic > *critical)
+    row.and_then(|row| CHI_SQUARED.get(row)).is_some_and(|critical| statistic > *critical)
 }

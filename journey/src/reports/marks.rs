@@ -122,11 +122,7 @@ impl Sources {
 
     /// Writes the values of the expressions to `texts`, which has an entry per source.
     pub fn evaluate(&self, signal: &Signal, texts: &mut [String]) {
-        let Some(key) = signal
-            .identifiers
-            .first()
-            .filter(|_| self.has_expressions())
-        else {
+        let Some(key) = signal.identifiers.first().filter(|_| self.has_expressions()) else {
             return;
         };
         let customer = Customer::new(key.clone());
@@ -162,12 +158,7 @@ fn of_signal(text: &str) -> Result<Expression, String> {
 }
 
 fn scope<'a>(signal: &'a Signal, customer: &'a Customer) -> Scope<'a> {
-    Scope {
-        signal: Some(signal),
-        customer,
-        execution: None,
-        now: signal.time.unwrap_or(Time(0)),
-    }
+    Scope { signal: Some(signal), customer, execution: None, now: signal.time.unwrap_or(Time(0)) }
 }
 
 #[cfg(test)]
@@ -177,10 +168,8 @@ mod tests {
 
     #[test]
     fn conditions_test_signal_data() {
-        let texts = [
-            (2, "large", "signal.data.amount > 10"),
-            (5, "online", "signal.source == 'web'"),
-        ];
+        let texts =
+            [(2, "large", "signal.data.amount > 10"), (5, "online", "signal.source == 'web'")];
         let conditions = Conditions::read(texts).expect("they are right");
         let signal = |json: &str| Signal {
             id: "1".to_owned(),

@@ -138,10 +138,7 @@ impl<D: Distribution> JourneyTally<D> {
         self.incidents += other.incidents;
         self.entries.merge(&other.entries);
         for (stage, counters) in &other.stages {
-            self.stages
-                .entry(stage.clone())
-                .or_default()
-                .merge(counters);
+            self.stages.entry(stage.clone()).or_default().merge(counters);
         }
         for (key, n) in &other.outcomes {
             *self.outcomes.entry(key.clone()).or_default() += n;
@@ -150,10 +147,7 @@ impl<D: Distribution> JourneyTally<D> {
             *self.flows.entry(key.clone()).or_default() += n;
         }
         for (place, counts) in &other.messages {
-            self.messages
-                .entry(place.clone())
-                .or_default()
-                .merge(counts);
+            self.messages.entry(place.clone()).or_default().merge(counts);
         }
         for (split, counts) in &other.splits {
             self.splits.entry(split.clone()).or_default().merge(counts);
@@ -211,18 +205,13 @@ impl<'a> Standing<'a> {
     fn after(before: Option<Standing<'a>>, event: &'a Event) -> Option<Standing<'a>> {
         let began = event.occurred;
         match &event.what {
-            EventKind::Started {
-                journey, version, ..
-            } => Some(Standing {
-                journey,
-                version: *version,
-                began,
-            }),
+            EventKind::Started { journey, version, .. } => {
+                Some(Standing { journey, version: *version, began })
+            }
             EventKind::Moved { .. } => before.map(|before| Standing { began, ..before }),
-            EventKind::Migrated(migrated) => before.map(|before| Standing {
-                version: migrated.version,
-                ..before
-            }),
+            EventKind::Migrated(migrated) => {
+                before.map(|before| Standing { version: migrated.version, ..before })
+            }
             _ => before,
         }
     }
@@ -302,25 +291,12 @@ impl<D: Distribution> Tally<D> {
         is_agreed: bool,
     ) {
         match (&event.what, before) {
-            (
-                EventKind::Started {
-                    journey,
-                    version,
-                    stage,
-                    ..
-                },
-                _,
-            ) => {
+            (EventKind::Started { journey, version, stage, .. }, _) => {
                 let counters = self.of(workspace, journey, *version);
                 counters.started += 1;
                 counters.stage(stage).enter();
             }
-            (
-                EventKind::Moved {
-                    from, to, cause, ..
-                },
-                Some(before),
-            ) => {
+            (EventKind::Moved { from, to, cause, .. }, Some(before)) => {
                 let micros = before.stayed(event);
                 let counters = self.of(workspace, before.journey, before.version);
                 counters.stage(from).leave(micros);
@@ -328,35 +304,21 @@ impl<D: Distribution> Tally<D> {
                 let flow = (from.clone(), to.clone());
                 increment(&mut counters.flows, &flow);
                 if is_agreed {
-                    increment(
-                        counters.agreed_ways.entry(flow.clone()).or_default(),
-                        cause.place(),
-                    );
+                    increment(counters.agreed_ways.entry(flow.clone()).or_default(), cause.place());
                 }
                 increment(counters.ways.entry(flow).or_default(), cause.place());
                 if matches!(cause, Cause::Override(_)) {
                     counters.overrides += 1;
                 }
             }
-            (
-                EventKind::Ended {
-                    status,
-                    stage,
-                    outcome,
-                    ..
-                },
-                Some(before),
-            ) => {
+            (EventKind::Ended { status, stage, outcome, .. }, Some(before)) => {
                 let micros = before.stayed(event);
                 let counters = self.of(workspace, before.journey, before.version);
                 if *status != Status::Completed {
                     counters.stage(stage).leave(micros);
                 }
                 let outcome = outcome.clone().unwrap_or_default();
-                *counters
-                    .outcomes
-                    .entry((*status, outcome, stage.clone()))
-                    .or_default() += 1;
+                *counters.outcomes.entry((*status, outcome, stage.clone())).or_default() += 1;
             }
             (EventKind::Migrated(migrated), Some(before)) => {
                 let old = self.of(workspace, before.journey, migrated.from_version);
@@ -376,9 +338,7 @@ impl<D: Distribution> Tally<D> {
     }
 
     fn of(&mut self, workspace: &str, journey: &str, version: u32) -> &mut JourneyTally<D> {
-        self.0
-            .entry((workspace.to_owned(), journey.to_owned(), version))
-            .or_default()
+        self.0.entry((workspace.to_owned(), journey.to_owned(), version)).or_default()
     }
 }
 
@@ -407,9 +367,7 @@ mod tests {
             from: from.to_owned(),
             to: to.to_owned(),
             visit,
-            cause: Cause::Signal {
-                place: String::new(),
-            },
+            cause: Cause::Signal { place: String::new() },
         };
         let ended = EventKind::Ended {
             status: Status::Stopped,

@@ -73,11 +73,7 @@ pub struct Replay {
 
 impl Replay {
     pub fn new(compiled: Arc<Compiled>) -> Replay {
-        Replay {
-            compiled,
-            audiences: Vec::new(),
-            tally: Tally::default(),
-        }
+        Replay { compiled, audiences: Vec::new(), tally: Tally::default() }
     }
 
     /// Adds the audiences from `all` that the journey uses. The replay assumes that they have
@@ -118,9 +114,7 @@ impl Replay {
         simulation.stop_when(stop);
         simulation.watch(|happened| {
             let events = std::slice::from_ref(happened.event);
-            counted
-                .borrow_mut()
-                .count(WORKSPACE, happened.before, events);
+            counted.borrow_mut().count(WORKSPACE, happened.before, events);
         });
         for step in steps {
             match step {
@@ -141,9 +135,7 @@ impl Replay {
         if let Some(trouble) = simulation.troubles().first() {
             return Err(trouble.clone());
         }
-        let last = simulation
-            .executions()
-            .max_by_key(|e| (e.started.at, e.run));
+        let last = simulation.executions().max_by_key(|e| (e.started.at, e.run));
         let runs = simulation.executions().count();
         let replayed = Replayed {
             end: last.map(|e| End {
@@ -171,10 +163,7 @@ pub fn stages(compiled: &Arc<Compiled>, signals: &[(&str, i64)]) -> Vec<String> 
         }
         _ => {}
     });
-    let customer = Identifier {
-        name: "case".to_owned(),
-        value: "1".to_owned(),
-    };
+    let customer = Identifier { name: "case".to_owned(), value: "1".to_owned() };
     for (number, (kind, time)) in signals.iter().enumerate() {
         simulation.signal(&Signal {
             id: number.to_string(),

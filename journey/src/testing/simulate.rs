@@ -176,10 +176,7 @@ impl<'w> Simulation<'w> {
             let linked = self.link_route(&route, Some(signal));
             (key, conflicts) = (linked.0, Some(linked.1));
         }
-        let delivery = Delivery {
-            conflicts: conflicts.as_deref(),
-            ..Delivery::of(signal)
-        };
+        let delivery = Delivery { conflicts: conflicts.as_deref(), ..Delivery::of(signal) };
         let first = match self.customer(&key).filter(|_| signal.history) {
             Some(customer) => {
                 (self.records_of(customer)).find_map(|r| self.duplicate(&r.customer.key, signal))
@@ -271,10 +268,7 @@ impl<'w> Simulation<'w> {
     /// Supplies the result of the oldest pending action with this name or place. Returns whether there was one.
     pub fn result(&mut self, key: &Key, action: &str, result: AttemptResult) -> bool {
         let is = |a: &Action| a.awaited.as_deref() == Some(action) || a.place == action;
-        let mut owed = self
-            .execution(key)
-            .into_iter()
-            .flat_map(|state| &state.owed);
+        let mut owed = self.execution(key).into_iter().flat_map(|state| &state.owed);
         let number = owed.find(|o| is(&o.action)).map(|owed| owed.number);
         number.is_some_and(|number| self.result_of_number(key, number, result))
     }
@@ -288,10 +282,7 @@ impl<'w> Simulation<'w> {
     }
 
     fn attempted(&mut self, key: &Key, number: u64, result: AttemptResult) -> bool {
-        let mut owed = self
-            .execution(key)
-            .into_iter()
-            .flat_map(|state| &state.owed);
+        let mut owed = self.execution(key).into_iter().flat_map(|state| &state.owed);
         let Some(owed) = owed.find(|owed| owed.number == number) else {
             return false;
         };
@@ -340,13 +331,8 @@ impl<'w> Simulation<'w> {
 
     /// The executions of one customer, ended ones too.
     pub fn executions_of(&self, customer: &Identifier) -> impl Iterator<Item = &Execution> {
-        let records = self
-            .customer(customer)
-            .into_iter()
-            .flat_map(Customer::owned);
-        records
-            .filter_map(|key| self.customers.get(key))
-            .flat_map(SimulatedCustomer::all)
+        let records = self.customer(customer).into_iter().flat_map(Customer::owned);
+        records.filter_map(|key| self.customers.get(key)).flat_map(SimulatedCustomer::all)
     }
 
     /// Every action so far, in order of creation.

@@ -104,11 +104,7 @@ impl TestReport {
 /// Formats as `line 12, step 3: …`.
 impl fmt::Display for Failure {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(
-            f,
-            "line {}, step {}: {}",
-            self.line, self.step, self.message
-        )
+        write!(f, "line {}, step {}: {}", self.line, self.step, self.message)
     }
 }
 
@@ -214,15 +210,11 @@ impl<'c> TestRun<'c> {
         let (line, column) = (test.referenced.line(), test.referenced.column());
         let here = |message: String| problem(line, column, message);
         let start = time(test.value.start.as_deref().unwrap_or(DEFAULT_START)).map_err(here)?;
-        let compiled = setting
-            .version(test.value.version.as_deref())
-            .map_err(here)?;
+        let compiled = setting.version(test.value.version.as_deref()).map_err(here)?;
         let identity = setting.identity.as_ref();
         let identifiers = identifiers(&test.value.customer, compiled, identity).map_err(here)?;
         if identifiers.is_empty() {
-            return Err(here(
-                "`customer` is empty: expected at least one identifier".to_owned(),
-            ));
+            return Err(here("`customer` is empty: expected at least one identifier".to_owned()));
         }
         let mut simulation = Simulation::new([Arc::clone(compiled)], "test");
         if let Some(settings) = identity {
@@ -251,17 +243,13 @@ impl<'c> TestRun<'c> {
                 shown.take(&happened);
             }
             match &happened.event.what {
-                EventKind::Incident {
-                    place,
-                    message,
-                    action,
-                } if action.is_none() || *action != result::failed_by_test(happened.input) => {
+                EventKind::Incident { place, message, action }
+                    if action.is_none() || *action != result::failed_by_test(happened.input) =>
+                {
                     notes.incidents.push(format!("{place}: {message}"))
                 }
                 EventKind::GoalReached { within, .. } => {
-                    let key = happened
-                        .before
-                        .map_or_else(|| happened.key.clone(), Key::at_start);
+                    let key = happened.before.map_or_else(|| happened.key.clone(), Key::at_start);
                     notes.goals.insert(key, *within);
                 }
                 EventKind::Credited { split, group, .. } => {
@@ -294,9 +282,8 @@ impl<'c> TestRun<'c> {
         for (number, step) in test.value.steps.iter().enumerate() {
             let (line, column) = (step.referenced.line(), step.referenced.column());
             let from = running.simulation.actions().len();
-            let mut did = running
-                .step(&step.value)
-                .map_err(|message| problem(line, column, message))?;
+            let mut did =
+                running.step(&step.value).map_err(|message| problem(line, column, message))?;
             did.incidents = std::mem::take(&mut running.noted.borrow_mut().incidents);
             let wrong = running
                 .compare(&step.value, &did, from)
@@ -384,10 +371,7 @@ impl<'c> TestRun<'c> {
         let now = self.simulation.clock().unwrap_or(self.start);
         let source = kind.split('.').next().unwrap_or(kind);
         let signal = Signal {
-            id: step
-                .id
-                .clone()
-                .unwrap_or_else(|| format!("test-{}", self.signals)),
+            id: step.id.clone().unwrap_or_else(|| format!("test-{}", self.signals)),
             source: step.source.clone().unwrap_or_else(|| source.to_owned()),
             kind: kind.to_owned(),
             time: Some(step.time.as_deref().map_or(Ok(now), time)?),
@@ -402,10 +386,8 @@ impl<'c> TestRun<'c> {
             address_time: None,
         };
         if let Err(wrong) = signal.check() {
-            let texts: Vec<String> = wrong
-                .into_iter()
-                .map(|(field, text)| format!("{field}: {text}"))
-                .collect();
+            let texts: Vec<String> =
+                wrong.into_iter().map(|(field, text)| format!("{field}: {text}")).collect();
             return Err(texts.join("; "));
         }
         self.simulation.key_for(&signal.identifiers)?;
@@ -428,11 +410,7 @@ impl<'c> TestRun<'c> {
     }
 
     fn receipt(&self, outcome: &SignalOutcome) -> String {
-        let mine = outcome
-            .parts
-            .iter()
-            .map(|p| p.fate.word())
-            .collect::<Vec<_>>();
+        let mine = outcome.parts.iter().map(|p| p.fate.word()).collect::<Vec<_>>();
         match (outcome.duplicate, mine.is_empty()) {
             (true, _) => "duplicate".to_owned(),
             (false, true) => "no_match".to_owned(),
@@ -457,11 +435,7 @@ impl<'c> TestRun<'c> {
             expected_visit: None,
             what,
         };
-        Ok(self
-            .simulation
-            .command(&key, &command)
-            .err()
-            .map(|refusal| refusal.text))
+        Ok(self.simulation.command(&key, &command).err().map(|refusal| refusal.text))
     }
 
     /// The version that an execution is on.
@@ -476,11 +450,7 @@ impl<'c> TestRun<'c> {
             Some(customer) => identifiers(customer, &self.compiled, self.simulation.identity())?,
             None => Vec::new(),
         };
-        let sent = if named.is_empty() {
-            &self.identifiers
-        } else {
-            &named
-        };
+        let sent = if named.is_empty() { &self.identifiers } else { &named };
         let key = self.simulation.key_for(sent)?;
         key.ok_or_else(|| "`customer` is empty".to_owned())
     }
@@ -494,23 +464,14 @@ impl<'c> TestRun<'c> {
         let mine = all.filter(|e| instance.is_none() || e.instance.as_deref() == instance);
         let is_merged =
             |e: &Execution| e.outcome.as_deref() == Some(MERGED) && e.status == Status::Stopped;
-        Ok(mine.max_by_key(|e| {
-            (
-                concerned.contains(&Key::of(e)),
-                !is_merged(e),
-                e.started.at,
-                e.run,
-            )
-        }))
+        Ok(mine
+            .max_by_key(|e| (concerned.contains(&Key::of(e)), !is_merged(e), e.started.at, e.run)))
     }
 }
 
 fn by_hand(step: &Step) -> Option<CommandKind> {
     if let Some(to) = &step.moves {
-        return Some(CommandKind::Override {
-            to: to.clone(),
-            run_actions: false,
-        });
+        return Some(CommandKind::Override { to: to.clone(), run_actions: false });
     }
     if step.retry {
         return Some(CommandKind::RetryFailed { new_key: false });
@@ -522,9 +483,7 @@ fn by_hand(step: &Step) -> Option<CommandKind> {
         return Some(CommandKind::Resume);
     }
     let outcome = step.stop.as_ref()?;
-    Some(CommandKind::Stop {
-        outcome: Some(outcome.clone()).filter(|o| !o.is_empty()),
-    })
+    Some(CommandKind::Stop { outcome: Some(outcome.clone()).filter(|o| !o.is_empty()) })
 }
 
 /// Parses a customer's identifiers, and sorts them by the journey's `identify_by`, then by their
@@ -539,18 +498,9 @@ fn identifiers(
         found.push(Identifier::new(name, value)?);
     }
     let rank = |i: &Identifier| {
-        compiled
-            .identify_by
-            .iter()
-            .position(|n| *n == i.name)
-            .unwrap_or(usize::MAX)
+        compiled.identify_by.iter().position(|n| *n == i.name).unwrap_or(usize::MAX)
     };
-    found.sort_by_key(|i| {
-        (
-            rank(i),
-            identity.and_then(|s| s.rank(&i.name)).unwrap_or(usize::MAX),
-        )
-    });
+    found.sort_by_key(|i| (rank(i), identity.and_then(|s| s.rank(&i.name)).unwrap_or(usize::MAX)));
     Ok(found)
 }
 
@@ -562,10 +512,7 @@ fn object(
     let Some(written) = written else {
         return Ok(BTreeMap::new());
     };
-    match written
-        .value(text)
-        .map_err(|wrong| format!("`{field}`: {wrong}"))?
-    {
+    match written.value(text).map_err(|wrong| format!("`{field}`: {wrong}"))? {
         Value::Map(map) => Ok(map),
         _ => Err(format!("`{field}` is not a map: expected names and values")),
     }
@@ -573,10 +520,7 @@ fn object(
 
 fn time(text: &str) -> Result<Time, String> {
     Time::parse(text).map_err(|_| {
-        format!(
-            "{:?} is not a valid time: expected one such as {DEFAULT_START}",
-            short(text)
-        )
+        format!("{:?} is not a valid time: expected one such as {DEFAULT_START}", short(text))
     })
 }
 

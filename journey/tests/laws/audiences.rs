@@ -70,9 +70,7 @@ fn compare(run: &Run) -> Checked {
     let counts = run.simulation.member_counts().into_iter();
     let counts: BTreeMap<String, u64> = counts.filter(|(_, count)| *count > 0).collect();
     if counts != members {
-        return Err(format!(
-            "the members are {members:?}, the counts {counts:?}"
-        ));
+        return Err(format!("the members are {members:?}, the counts {counts:?}"));
     }
     Ok(!members.is_empty())
 }
@@ -240,10 +238,7 @@ fn notices_alternate_and_every_lasting_change_is_announced_once() {
                     }
                 }
             }
-            for notice in run.simulation.notices()[heard..]
-                .iter()
-                .filter(|_| !is_merge)
-            {
+            for notice in run.simulation.notices()[heard..].iter().filter(|_| !is_merge) {
                 told.hear(&run, notice)?;
             }
             for (customer, audience) in pairs() {
@@ -275,13 +270,7 @@ fn no_ceiling_is_exceeded_and_no_date_fires_twice() {
         for step in steps.iter().chain([&Step::Wait(40 * DAY)]) {
             let heard = run.simulation.notices().len();
             perform(&mut run, step);
-            for Notice {
-                customer,
-                at,
-                signal,
-                parts,
-            } in &run.simulation.notices()[heard..]
-            {
+            for Notice { customer, at, signal, parts } in &run.simulation.notices()[heard..] {
                 let customer = Run::number_of(customer);
                 if let Some(date) = signal.data.get("date") {
                     let month = date.to_text()[..7].to_owned();
@@ -291,10 +280,7 @@ fn no_ceiling_is_exceeded_and_no_date_fires_twice() {
                         return Err(format!("customer {customer} had two dates in {month}"));
                     }
                 }
-                for part in parts
-                    .iter()
-                    .filter(|p| matches!(p.fate, Fate::Started { .. }))
-                {
+                for part in parts.iter().filter(|p| matches!(p.fate, Fate::Started { .. })) {
                     let journey = &part.journey;
                     let today = daily.entry((journey.clone(), at.0 / day.0)).or_default();
                     *today += 1;
@@ -307,10 +293,8 @@ fn no_ceiling_is_exceeded_and_no_date_fires_twice() {
                 }
             }
         }
-        let (started, entries) = (
-            run.simulation.executions().count(),
-            daily.values().sum::<usize>(),
-        );
+        let (started, entries) =
+            (run.simulation.executions().count(), daily.values().sum::<usize>());
         if started != entries {
             return Err(format!(
                 "{started} executions, but {entries} entries by notices and dates"

@@ -19,9 +19,7 @@ fn an_import_affects_a_live_run_only_when_it_is_woken() {
                 }
             }
             let later = scenario.steps.split_off(early);
-            let rows = (0..1 + random.below(6))
-                .map(|_| Row::random(random))
-                .collect();
+            let rows = (0..1 + random.below(6)).map(|_| Row::random(random)).collect();
             scenario.insert(random, 1, "a", Operation::History(rows, true));
             for step in later {
                 scenario.push(random, step.who, step.what);
@@ -58,25 +56,13 @@ fn an_import_affects_a_live_run_only_when_it_is_woken() {
                 return Ok(true);
             }
 
-            let attributes = &world
-                .simulation
-                .customer(&key)
-                .expect("the customer")
-                .attributes;
-            let values = attributes
-                .iter()
-                .map(|(name, a)| (name.clone(), a.value.clone()));
+            let attributes = &world.simulation.customer(&key).expect("the customer").attributes;
+            let values = attributes.iter().map(|(name, a)| (name.clone(), a.value.clone()));
             let attributes = Value::Map(values.collect()).to_json();
             let mut live = scenario.clone();
-            live.steps[index].what = Operation::Signal(Row {
-                attributes,
-                ..Row::plain("y.profile.updated")
-            });
-            same(
-                &World::run(&live).behaviour(),
-                &World::run(scenario).behaviour(),
-            )
-            .map(|()| true)
+            live.steps[index].what =
+                Operation::Signal(Row { attributes, ..Row::plain("y.profile.updated") });
+            same(&World::run(&live).behaviour(), &World::run(scenario).behaviour()).map(|()| true)
         },
     );
 }

@@ -87,12 +87,7 @@ struct Generator<'a> {
 impl Journey {
     pub fn random(random: &mut Random, allowed: Allowed) -> Journey {
         let stages = 2 + random.below(5);
-        let mut generator = Generator {
-            random,
-            allowed,
-            stages,
-            emails: 0,
-        };
+        let mut generator = Generator { random, allowed, stages, emails: 0 };
         let stages: Vec<Stage> = (0..stages).map(|n| generator.stage(n)).collect();
         let mut extras = Vec::new();
         if allowed.endings && random.one_in(3) {
@@ -135,9 +130,7 @@ impl Journey {
         for (number, stage) in self.stages.iter().enumerate() {
             let _ = writeln!(text, "  - stage: {}", disguise.name(number));
             text.extend(
-                self.keys(number, stage, disguise)
-                    .iter()
-                    .map(|key| format!("    {key}\n")),
+                self.keys(number, stage, disguise).iter().map(|key| format!("    {key}\n")),
             );
         }
         rename(&text, &self.names)
@@ -229,14 +222,7 @@ pub fn random_list(random: &mut Random) -> Vec<&'static str> {
 
 impl Generator<'_> {
     fn stage(&mut self, number: usize) -> Stage {
-        let Allowed {
-            timers,
-            patterns,
-            state,
-            splits,
-            endings,
-            ..
-        } = self.allowed;
+        let Allowed { timers, patterns, state, splits, endings, .. } = self.allowed;
         let mut stage = Stage::default();
         let later = self.stages - number - 1;
         if splits && later > 0 && self.random.one_in(5) {
@@ -257,13 +243,9 @@ impl Generator<'_> {
                 let (every, email) = (self.random.pick(&[3, 7]), self.email(" {{ round }}"));
                 stage.repeat = Some(format!("{{ every: {every}h, at_most: 4, do: [{email}] }}"));
             }
-            stage.ways = (0..1 + self.random.below(3))
-                .map(|_| self.way(number))
-                .collect();
+            stage.ways = (0..1 + self.random.below(3)).map(|_| self.way(number)).collect();
         }
-        stage
-            .extras
-            .extend((!enter.is_empty()).then(|| format!("enter: [{}]", enter.join(", "))));
+        stage.extras.extend((!enter.is_empty()).then(|| format!("enter: [{}]", enter.join(", "))));
         stage
     }
 
@@ -271,8 +253,7 @@ impl Generator<'_> {
     fn email(&mut self, round: &str) -> String {
         self.emails += 1;
         let option =
-            self.random
-                .pick(&["", "", "", "", ", required: true", ", only_in_stage: true"]);
+            self.random.pick(&["", "", "", "", ", required: true", ", only_in_stage: true"]);
         format!(
             "{{ email: {{ to: ann@example.org, internal: false, subject: 'm{}{round}', text: x{option} }} }}",
             self.emails
@@ -280,19 +261,14 @@ impl Generator<'_> {
     }
 
     fn way(&mut self, from: usize) -> Way {
-        let Allowed {
-            timers, patterns, ..
-        } = self.allowed;
+        let Allowed { timers, patterns, .. } = self.allowed;
         let (kind, other) = match self.random.some(&KINDS, 2)[..] {
             [kind, other] => (kind, other),
             _ => unreachable!("two types were chosen"),
         };
         let hours = self.random.pick(&[2, 5, 11, 26]);
-        let mut way = Way {
-            to: Some(self.random.below(self.stages)),
-            list: None,
-            keys: Vec::new(),
-        };
+        let mut way =
+            Way { to: Some(self.random.below(self.stages)), list: None, keys: Vec::new() };
         let mut has_signal = true;
         match self.random.below(10) {
             0 | 1 if patterns => way.list = Some(("all", random_list(self.random))),
@@ -303,8 +279,7 @@ impl Generator<'_> {
             }
             4 if timers && patterns => {
                 way.keys.push(format!("absent: {kind}, within: {hours}h"));
-                way.keys
-                    .extend(self.random.one_in(2).then(|| format!("after: {other}")));
+                way.keys.extend(self.random.one_in(2).then(|| format!("after: {other}")));
             }
             9 if timers && patterns => way.keys.push(if self.random.one_in(2) {
                 format!("idle: {kind}, for: {hours}h")
@@ -315,8 +290,7 @@ impl Generator<'_> {
             // waits.
             5 | 6 if from + 1 < self.stages && !self.conditions().is_empty() => {
                 way.to = Some(from + 1 + self.random.below(self.stages - from - 1));
-                way.keys
-                    .push(self.random.pick(&self.conditions()).to_owned());
+                way.keys.push(self.random.pick(&self.conditions()).to_owned());
                 return way;
             }
             _ => way.keys.push(format!("on: {kind}")),
@@ -328,8 +302,7 @@ impl Generator<'_> {
             way.keys.push("where: signal.data.n > 0".to_owned());
         }
         if !self.conditions().is_empty() && self.random.one_in(5) {
-            way.keys
-                .push(self.random.pick(&self.conditions()).to_owned());
+            way.keys.push(self.random.pick(&self.conditions()).to_owned());
         }
         if self.random.one_in(5) {
             way.to = None;
@@ -347,13 +320,8 @@ impl Generator<'_> {
             "when: action.check.result == 'yes'",
             "when: action.check.status == 'done'",
         ];
-        let customer = [
-            "when: customer.plan == 'pro'",
-            "when: customer.plan == 'free'",
-        ];
+        let customer = ["when: customer.plan == 'pro'", "when: customer.plan == 'free'"];
         let state = state.into_iter().filter(|_| self.allowed.state);
-        state
-            .chain(customer.into_iter().filter(|_| self.allowed.customer))
-            .collect()
+        state.chain(customer.into_iter().filter(|_| self.allowed.customer)).collect()
     }
 }

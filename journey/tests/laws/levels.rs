@@ -9,10 +9,7 @@ use sojourn_journey::event::EventKind;
 
 pub fn with_everything(random: &mut Random) -> Scenario {
     let mut scenario = Scenario::random(random, EVERYTHING, &["a", "b"]);
-    let renamed = Disguise {
-        renamed: true,
-        ..Disguise::default()
-    };
+    let renamed = Disguise { renamed: true, ..Disguise::default() };
     scenario.next = Some((scenario.journey.clone(), renamed));
     let history = Operation::History(vec![Row::random(random)], true);
     for operation in [Operation::Merge, Operation::Migrate, history] {

@@ -24,10 +24,7 @@ use scenario::Scenario;
 /// an error that describes the violation.
 type Checked = Result<bool, String>;
 
-#[expect(
-    clippy::disallowed_methods,
-    reason = "the environment only selects seeds"
-)]
+#[expect(clippy::disallowed_methods, reason = "the environment only selects seeds")]
 fn seeds() -> std::ops::Range<u64> {
     let range = std::env::var("SOJOURN_SEEDS").unwrap_or_else(|_| "1..201".to_owned());
     let ends = range.split_once("..");
@@ -61,15 +58,7 @@ fn same(expected: &[String], found: &[String]) -> Result<(), String> {
         return Ok(());
     }
     let only = |one: &[String], other: &[String]| -> Vec<String> {
-        one.iter()
-            .filter(|line| !other.contains(line))
-            .take(8)
-            .cloned()
-            .collect()
+        one.iter().filter(|line| !other.contains(line)).take(8).cloned().collect()
     };
-    Err(format!(
-        "missing: {:#?}\nunexpected: {:#?}",
-        only(expected, found),
-        only(found, expected)
-    ))
+    Err(format!("missing: {:#?}\nunexpected: {:#?}", only(expected, found), only(found, expected)))
 }

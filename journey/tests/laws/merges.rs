@@ -21,13 +21,8 @@ fn unmerged(scenario: &Scenario) -> Scenario {
 
 #[test]
 fn a_merge_adds_no_message() {
-    let allowed = Allowed {
-        patterns: false,
-        state: false,
-        customer: false,
-        splits: false,
-        ..EVERYTHING
-    };
+    let allowed =
+        Allowed { patterns: false, state: false, customer: false, splits: false, ..EVERYTHING };
     check(
         |random| {
             let mut scenario = with_merge(random, allowed);
@@ -41,10 +36,7 @@ fn a_merge_adds_no_message() {
                 stage.ways.push(Way {
                     to: (!random.one_in(3)).then(|| random.below(stages)),
                     list: None,
-                    keys: vec![format!(
-                        "after: {}h, do: [{{ {email} }}]",
-                        20 + random.below(30)
-                    )],
+                    keys: vec![format!("after: {}h, do: [{{ {email} }}]", 20 + random.below(30))],
                 });
             }
             scenario
@@ -108,11 +100,7 @@ fn which_key_survives_changes_nothing() {
 
 #[test]
 fn an_earlier_purchase_does_not_disturb_a_later_one() {
-    let allowed = Allowed {
-        customer: false,
-        splits: false,
-        ..EVERYTHING
-    };
+    let allowed = Allowed { customer: false, splits: false, ..EVERYTHING };
     check(
         |random| {
             let mut scenario = Scenario::random(random, allowed, &["b"]);
@@ -120,11 +108,7 @@ fn an_earlier_purchase_does_not_disturb_a_later_one() {
             scenario.steps.truncate(12);
             scenario.push(random, "b", Operation::Stop);
             let started = scenario.steps.len() + 1;
-            for step in Scenario::random(random, allowed, &["a"])
-                .steps
-                .into_iter()
-                .take(26)
-            {
+            for step in Scenario::random(random, allowed, &["a"]).steps.into_iter().take(26) {
                 scenario.push(random, "a", step.what);
             }
             let who = random.pick(&["a", "b"]);
@@ -140,11 +124,7 @@ fn an_earlier_purchase_does_not_disturb_a_later_one() {
             else {
                 return Ok(false);
             };
-            if World::new(scenario)
-                .take(&scenario.steps[..first])
-                .active("b")
-                .is_some()
-            {
+            if World::new(scenario).take(&scenario.steps[..first]).active("b").is_some() {
                 return Ok(false);
             }
             let from = time(scenario.steps[first].at).to_string();
@@ -183,21 +163,12 @@ fn no_group_has_more_goals_than_customers() {
 fn every_assignment_is_credited_if_the_person_reaches_the_goal() {
     check(
         |random| {
-            let mut scenario = Scenario::random(
-                random,
-                Allowed {
-                    endings: false,
-                    ..EVERYTHING
-                },
-                &["a", "b"],
-            );
+            let mut scenario =
+                Scenario::random(random, Allowed { endings: false, ..EVERYTHING }, &["a", "b"]);
             let journey = &mut scenario.journey;
             let window = random.pick(&["", ", within: 60d"]);
             journey.goal = random.one_in(2).then_some((journey.stages.len(), window));
-            journey.stages.push(Stage {
-                end: Some("converted"),
-                ..Stage::default()
-            });
+            journey.stages.push(Stage { end: Some("converted"), ..Stage::default() });
             journey.shortcut = true;
             let (payer, target) = (random.pick(&["a", "b"]), random.pick(&["a", "b"]));
             scenario.push(random, payer, Operation::Signal(Row::plain(PAID)));
@@ -205,11 +176,7 @@ fn every_assignment_is_credited_if_the_person_reaches_the_goal() {
             if random.one_in(3) {
                 scenario.push(random, payer, Operation::Signal(Row::plain(START)));
             }
-            let earliest = if random.one_in(2) {
-                2
-            } else {
-                scenario.steps.len() - 1
-            };
+            let earliest = if random.one_in(2) { 2 } else { scenario.steps.len() - 1 };
             scenario.insert(random, earliest, target, Operation::Merge);
             scenario
         },

@@ -21,12 +21,7 @@ fn no_message_is_sent_during_a_hold_or_twice_or_out_of_order() {
             let world = World::run(scenario);
             let log = world.log.borrow();
             let (mut seen, mut latest) = (BTreeSet::new(), BTreeMap::new());
-            for message in world
-                .simulation
-                .messages()
-                .iter()
-                .filter(|m| m.withdrawn.is_none())
-            {
+            for message in world.simulation.messages().iter().filter(|m| m.withdrawn.is_none()) {
                 let events = log
                     .events
                     .iter()
@@ -54,12 +49,7 @@ fn no_message_is_sent_during_a_hold_or_twice_or_out_of_order() {
 
 #[test]
 fn holding_and_resuming_changes_neither_the_messages_nor_the_last_stage() {
-    let allowed = Allowed {
-        timers: false,
-        state: false,
-        customer: false,
-        ..EVERYTHING
-    };
+    let allowed = Allowed { timers: false, state: false, customer: false, ..EVERYTHING };
     check(
         |random| {
             let mut scenario = Scenario::random(random, allowed, &["a"]);
@@ -69,11 +59,7 @@ fn holding_and_resuming_changes_neither_the_messages_nor_the_last_stage() {
             scenario
         },
         |scenario| {
-            if scenario
-                .steps
-                .last()
-                .is_none_or(|last| last.what != Operation::Resume)
-            {
+            if scenario.steps.last().is_none_or(|last| last.what != Operation::Resume) {
                 return Ok(false);
             }
             let result = |scenario: &Scenario| {
@@ -97,20 +83,9 @@ fn holding_and_resuming_changes_neither_the_messages_nor_the_last_stage() {
 fn the_result_of_an_outdated_action_changes_nothing() {
     check(
         |random| {
-            let mut scenario = Scenario::random(
-                random,
-                Allowed {
-                    endings: false,
-                    ..EVERYTHING
-                },
-                &["a"],
-            );
-            for stage in scenario
-                .journey
-                .stages
-                .iter_mut()
-                .filter(|stage| stage.split.is_none())
-            {
+            let mut scenario =
+                Scenario::random(random, Allowed { endings: false, ..EVERYTHING }, &["a"]);
+            for stage in scenario.journey.stages.iter_mut().filter(|stage| stage.split.is_none()) {
                 stage.extras =
                     vec!["enter: [{ task: { to: staff, title: Check, await: check } }]".to_owned()];
             }
@@ -129,11 +104,8 @@ fn the_result_of_an_outdated_action_changes_nothing() {
                     && let Some(number) = world.task(step.who, *nth)
                 {
                     let run = world.active(step.who).map(Key::of);
-                    let mut tasks = world
-                        .simulation
-                        .actions()
-                        .iter()
-                        .filter(|a| a.action.awaited.is_some());
+                    let mut tasks =
+                        world.simulation.actions().iter().filter(|a| a.action.awaited.is_some());
                     if tasks
                         .any(|task| Some(&task.execution) == run.as_ref() && task.number > number)
                     {
@@ -146,11 +118,7 @@ fn the_result_of_an_outdated_action_changes_nothing() {
                 }
                 world.step(step);
             }
-            same(
-                &world.finish().behaviour(),
-                &World::run(&changed).behaviour(),
-            )
-            .map(|()| applies)
+            same(&world.finish().behaviour(), &World::run(&changed).behaviour()).map(|()| applies)
         },
     );
 }

@@ -14,12 +14,7 @@ fn migrating_to_an_equivalent_version_changes_nothing() {
             let merges = random.one_in(2);
             scenario.next = Some((
                 scenario.journey.clone(),
-                Disguise {
-                    renamed,
-                    reordered,
-                    padded,
-                    keeps_routes: merges,
-                },
+                Disguise { renamed, reordered, padded, keeps_routes: merges },
             ));
             if merges {
                 scenario.insert(random, 2, "a", Operation::Merge);
@@ -45,17 +40,13 @@ fn migrating_in_the_first_visit_is_like_starting_on_the_new_version() {
             let first = &mut scenario.journey.stages[0];
             first.ways.truncate(1 + random.below(2));
             if let Some(way) = first.ways.first_mut() {
-                way.keys
-                    .retain(|key| key.starts_with("wh") || key.starts_with("do"));
+                way.keys.retain(|key| key.starts_with("wh") || key.starts_with("do"));
                 way.list = Some((random.pick(&["all", "sequence"]), random_list(random)));
                 way.to = way.to.or(Some(1));
             }
             let mut next = scenario.journey.clone();
             let ways = next.stages.iter_mut().flat_map(|stage| &mut stage.ways);
-            for (_, kinds) in ways
-                .filter(|way| way.to.is_some())
-                .flat_map(|way| &mut way.list)
-            {
+            for (_, kinds) in ways.filter(|way| way.to.is_some()).flat_map(|way| &mut way.list) {
                 *kinds = random_list(random);
             }
             scenario.next = Some((next, Disguise::default()));
@@ -82,11 +73,7 @@ fn migrating_in_the_first_visit_is_like_starting_on_the_new_version() {
             if !is_in_first_visit(scenario) || !is_in_first_visit(&direct) {
                 return Ok(false);
             }
-            same(
-                &World::run(&direct).behaviour(),
-                &World::run(scenario).behaviour(),
-            )
-            .map(|()| true)
+            same(&World::run(&direct).behaviour(), &World::run(scenario).behaviour()).map(|()| true)
         },
     );
 }

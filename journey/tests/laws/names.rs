@@ -47,27 +47,17 @@ fn eventful(random: &mut Random) -> Scenario {
             ),
             "stalled_after: 6h".to_owned(),
         ];
-        stage
-            .extras
-            .extend(extras.into_iter().filter(|_| random.one_in(3)));
+        stage.extras.extend(extras.into_iter().filter(|_| random.one_in(3)));
         let keys = random.pick(&[
             "on: [x.o.a, x.o.b], where: 2 / signal.data.n == 1",
             "on: x.o.c, keep: { keep: 2 / signal.data.n }",
             "when: has(customer.plan)",
         ]);
         if number < last {
-            stage.ways.push(Way {
-                to: Some(number + 1),
-                list: None,
-                keys: vec![keys.to_owned()],
-            });
+            stage.ways.push(Way { to: Some(number + 1), list: None, keys: vec![keys.to_owned()] });
         }
     }
-    let disguise = Disguise {
-        renamed: random.one_in(2),
-        padded: true,
-        ..Disguise::default()
-    };
+    let disguise = Disguise { renamed: random.one_in(2), padded: true, ..Disguise::default() };
     scenario.next = Some((scenario.journey.clone(), disguise));
     let history = Operation::History(vec![Row::random(random)], true);
     for operation in [Operation::Merge, Operation::Migrate, history] {

@@ -12,31 +12,20 @@ use std::fmt::Write;
 /// Returns the journey and its test file. Each step expects what actually happened, so correcting
 /// the wrong expectation gives a regression test.
 pub fn files(scenario: &Scenario) -> (String, String) {
-    let mut tests = format!(
-        "identity: {{ names: [id] }}\ncontact: {}\n",
-        scenario.policy
-    );
+    let mut tests = format!("identity: {{ names: [id] }}\ncontact: {}\n", scenario.policy);
     if let Some((next, disguise)) = &scenario.next {
         tests.push_str("versions:\n  next: |\n");
-        tests.extend(
-            next.text(*disguise)
-                .lines()
-                .map(|line| format!("    {line}\n")),
-        );
+        tests.extend(next.text(*disguise).lines().map(|line| format!("    {line}\n")));
     }
     tests.push_str("tests:\n  - test: a broken law\n    customer: { id: a }\n    steps:\n");
     let mut world = World::new(scenario);
     for step in &scenario.steps {
-        let (messages, events) = (
-            world.simulation.messages().len(),
-            world.log.borrow().events.len(),
-        );
+        let (messages, events) =
+            (world.simulation.messages().len(), world.log.borrow().events.len());
         world.simulation.advance(time(step.at));
         let operation = operation(&world, scenario, step);
         world.step(step);
-        let sent = world.simulation.messages()[messages..]
-            .iter()
-            .filter(|m| m.withdrawn.is_none());
+        let sent = world.simulation.messages()[messages..].iter().filter(|m| m.withdrawn.is_none());
         let mut expect = json!({ "sent": sent.map(|m| subject(&m.action)).collect::<Vec<_>>() });
         if let Some(active) = world.active(step.who) {
             expect["stage"] = active.visit.stage.clone().into();
@@ -59,10 +48,7 @@ pub fn files(scenario: &Scenario) -> (String, String) {
 /// Formats a step's operation as test-file keys; empty if the operation would do nothing.
 fn operation(world: &World<'_>, scenario: &Scenario, step: &Step) -> String {
     let signal = |row: &Row| {
-        format!(
-            "signal: {}, data: {}, attributes: {}",
-            row.kind, row.data, row.attributes
-        )
+        format!("signal: {}, data: {}, attributes: {}", row.kind, row.data, row.attributes)
     };
     let status = world.active(step.who).map(|active| active.status);
     let keys = match &step.what {
@@ -71,16 +57,14 @@ fn operation(world: &World<'_>, scenario: &Scenario, step: &Step) -> String {
         Operation::Resume if status == Some(Status::Held) => "resume: test".to_owned(),
         Operation::Stop if status.is_some() => "stop: ''".to_owned(),
         Operation::Task(nth, result) if world.task(step.who, *nth).is_some() => {
-            let result = result.map_or("is: failed".to_owned(), |text| {
-                format!("is: done, gives: '{text}'")
-            });
+            let result =
+                result.map_or("is: failed".to_owned(), |text| format!("is: done, gives: '{text}'"));
             format!("result: {{ action: check, nth: {}, {result} }}", nth + 1)
         }
         Operation::Merge => format!("merge: {{ id: {} }}", other(step.who)),
-        Operation::Migrate => format!(
-            "migrate: {{ to: next, stages: {} }}",
-            json!(stage_map(scenario))
-        ),
+        Operation::Migrate => {
+            format!("migrate: {{ to: next, stages: {} }}", json!(stage_map(scenario)))
+        }
         Operation::History(rows, wake) => {
             let row = |(n, row)| {
                 format!(
@@ -105,12 +89,8 @@ fn a_printed_scenario_is_a_test_file_that_passes() {
     for seed in 1..41 {
         let random = &mut Random(seed);
         let mut scenario = Scenario::random(random, EVERYTHING, &["a", "b"]);
-        let disguise = Disguise {
-            renamed: true,
-            reordered: true,
-            padded: true,
-            keeps_routes: false,
-        };
+        let disguise =
+            Disguise { renamed: true, reordered: true, padded: true, keeps_routes: false };
         scenario.next = Some((scenario.journey.clone(), disguise));
         let history = Operation::History(vec![Row::random(random)], true);
         for what in [Operation::Migrate, Operation::Merge, history] {
@@ -118,9 +98,6 @@ fn a_printed_scenario_is_a_test_file_that_passes() {
         }
         let (journey, tests) = files(&scenario);
         let report = sojourn_journey::testfile::run(&tests, &compile(&journey));
-        assert!(
-            report.as_ref().is_ok_and(|r| r.passed()),
-            "{report:?}\n{journey}\n{tests}"
-        );
+        assert!(report.as_ref().is_ok_and(|r| r.passed()), "{report:?}\n{journey}\n{tests}");
     }
 }

@@ -55,19 +55,11 @@ pub struct Row {
 
 impl Row {
     pub fn plain(kind: &'static str) -> Row {
-        Row {
-            kind,
-            data: "{}".to_owned(),
-            attributes: "{}".to_owned(),
-        }
+        Row { kind, data: "{}".to_owned(), attributes: "{}".to_owned() }
     }
 
     pub fn random(random: &mut Random) -> Row {
-        let kind = if random.one_in(7) {
-            START
-        } else {
-            random.pick(&KINDS)
-        };
+        let kind = if random.one_in(7) { START } else { random.pick(&KINDS) };
         let variable = random.pick(&["", "", r#", "v": 0"#, r#", "v": 1"#]);
         let plan = random.pick(&["pro", "pro", "free", "free", "gone"]);
         Row {
@@ -99,10 +91,9 @@ impl Scenario {
             let what = match random.below(14) {
                 0 => Operation::Hold,
                 1 | 2 => Operation::Resume,
-                3..=5 if allowed.state => Operation::Task(
-                    random.below(2),
-                    random.pick(&[Some("yes"), Some("no"), None]),
-                ),
+                3..=5 if allowed.state => {
+                    Operation::Task(random.below(2), random.pick(&[Some("yes"), Some("no"), None]))
+                }
                 _ => Operation::Signal(Row::random(random)),
             };
             let who = random.pick(customers);
@@ -125,10 +116,7 @@ impl Scenario {
     ) {
         let index = earliest + random.below(self.steps.len() - earliest + 1);
         let hours = random.pick(&[1, 1, 1, 2, 4, 13]);
-        let hour = index
-            .checked_sub(1)
-            .map_or(0, |last| self.steps[last].at / 3_600)
-            + hours;
+        let hour = index.checked_sub(1).map_or(0, |last| self.steps[last].at / 3_600) + hours;
         for later in &mut self.steps[index..] {
             later.at += hours * 3_600;
         }
@@ -156,11 +144,8 @@ impl Scenario {
     }
 
     fn smaller(&self) -> Vec<Scenario> {
-        let mut all: Vec<Scenario> = self
-            .steps
-            .iter()
-            .map(|step| self.without(|s| s.at == step.at))
-            .collect();
+        let mut all: Vec<Scenario> =
+            self.steps.iter().map(|step| self.without(|s| s.at == step.at)).collect();
         let mut edit = |change: &dyn Fn(&mut Journey)| {
             let mut smaller = self.clone();
             change(&mut smaller.journey);

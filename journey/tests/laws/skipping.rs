@@ -34,9 +34,7 @@ fn signal(kind: &str, data: &str, attributes: &str) -> Signal {
 fn is_skipped(simulation: &Simulation<'_>, signal: &Signal, now: Moment) -> Result<bool, String> {
     let mut is_skipped = false;
     for state in simulation.executions() {
-        let compiled = simulation
-            .version(&state.journey, state.version)
-            .expect("its version");
+        let compiled = simulation.version(&state.journey, state.version).expect("its version");
         let Some(mut customer) = simulation.customer(&state.customer).cloned() else {
             continue;
         };
@@ -44,18 +42,9 @@ fn is_skipped(simulation: &Simulation<'_>, signal: &Signal, now: Moment) -> Resu
         for moment in [
             now,
             Moment::of(signal, now.at),
-            Moment {
-                gate: Gate::Held,
-                ..now
-            },
-            Moment {
-                gate: Gate::Dropped,
-                ..now
-            },
-            Moment {
-                waited: true,
-                ..now
-            },
+            Moment { gate: Gate::Held, ..now },
+            Moment { gate: Gate::Dropped, ..now },
+            Moment { waited: true, ..now },
             Moment::replay(time(0), now.at),
         ] {
             let Some(event) = skip(&compiled, state, &customer, signal, moment) else {
@@ -63,9 +52,7 @@ fn is_skipped(simulation: &Simulation<'_>, signal: &Signal, now: Moment) -> Resu
             };
             let decided = decide(&compiled, state, &customer, Input::Signal(signal), moment);
             if decided != Ok(vec![event]) {
-                return Err(format!(
-                    "{signal:?} is skipped at {moment:?}, but causes {decided:?}"
-                ));
+                return Err(format!("{signal:?} is skipped at {moment:?}, but causes {decided:?}"));
             }
             is_skipped = true;
         }
@@ -80,10 +67,7 @@ fn skipping_gives_the_same_events_as_deciding() {
         signal("web.viewed", r#"{"n": 1}"#, "{}"),
         signal("x.o.other", r#"{"n": 1}"#, "{}"),
         signal("web.viewed", r#"{"v": 1}"#, "{}"),
-        Signal {
-            time: None,
-            ..signal("web.viewed", "{}", r#"{"plan": "pro"}"#)
-        },
+        Signal { time: None, ..signal("web.viewed", "{}", r#"{"plan": "pro"}"#) },
     ]);
     check(with_everything, |scenario| {
         let (mut world, mut applies) = (World::new(scenario), false);

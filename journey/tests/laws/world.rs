@@ -89,22 +89,12 @@ impl<'s> World<'s> {
         let shared = log.clone();
         simulation.watch(move |happened| {
             let log = &mut *shared.borrow_mut();
-            let key = happened
-                .before
-                .map_or_else(|| happened.key.clone(), Key::at_start);
-            log.tally.count(
-                WORKSPACE,
-                happened.before,
-                std::slice::from_ref(happened.event),
-            );
+            let key = happened.before.map_or_else(|| happened.key.clone(), Key::at_start);
+            log.tally.count(WORKSPACE, happened.before, std::slice::from_ref(happened.event));
             log.events.push((key, happened.event.clone()));
         });
         simulation.advance(time(0));
-        World {
-            scenario,
-            simulation,
-            log,
-        }
+        World { scenario, simulation, log }
     }
 
     /// Runs all steps, and then advances the clock to [`END`].
@@ -131,11 +121,7 @@ impl<'s> World<'s> {
 
     /// The number of an open task of the customer's active execution.
     pub fn task(&self, who: &str, nth: usize) -> Option<u64> {
-        let mut tasks = self
-            .active(who)?
-            .owed
-            .iter()
-            .filter(|o| o.action.awaited.is_some());
+        let mut tasks = self.active(who)?.owed.iter().filter(|o| o.action.awaited.is_some());
         tasks.nth(nth).map(|task| task.number)
     }
 
@@ -157,17 +143,12 @@ impl<'s> World<'s> {
                     .ok_or_else(|| "no".to_owned());
                 self.command(
                     step.who,
-                    CommandKind::CompleteTask {
-                        action,
-                        result,
-                        notes: String::new(),
-                    },
+                    CommandKind::CompleteTask { action, result, notes: String::new() },
                 );
             }
-            Operation::Merge => drop(
-                self.simulation
-                    .merge(&customer(other(step.who)), &customer(step.who)),
-            ),
+            Operation::Merge => {
+                drop(self.simulation.merge(&customer(other(step.who)), &customer(step.who)))
+            }
             Operation::Migrate => self.migrate(),
             Operation::History(rows, wake) => {
                 for (index, row) in rows.iter().enumerate() {
@@ -211,11 +192,7 @@ impl<'s> World<'s> {
     }
 
     fn migrate(&mut self) {
-        let (journey, disguise) = self
-            .scenario
-            .next
-            .as_ref()
-            .expect("a version to migrate to");
+        let (journey, disguise) = self.scenario.next.as_ref().expect("a version to migrate to");
         let migration = Migration {
             from: 1,
             to: self.simulation.publish(compile(&journey.text(*disguise))),
@@ -224,32 +201,26 @@ impl<'s> World<'s> {
         };
         let active = self.simulation.executions().filter(|e| !e.is_ended());
         for key in active.map(Key::of).collect::<Vec<_>>() {
-            self.simulation
-                .migrate(&key, &migration)
-                .expect("the migration is accepted");
+            self.simulation.migrate(&key, &migration).expect("the migration is accepted");
         }
     }
 
     /// The moves of the runs that `keeps` selects, with their times. Stages are named by number.
     pub fn moves(&self, keeps: impl Fn(&Key) -> bool) -> Vec<String> {
         let log = self.log.borrow();
-        let lines = log
-            .events
-            .iter()
-            .filter(|(key, _)| keeps(key))
-            .filter_map(|(_, event)| {
-                let what = match &event.what {
-                    EventKind::Started { stage, .. } => format!("starts in {}", &stage[1..]),
-                    EventKind::Moved { from, to, .. } => {
-                        format!("moves from {} to {}", &from[1..], &to[1..])
-                    }
-                    EventKind::Ended { stage, outcome, .. } => {
-                        format!("ends in {} as {outcome:?}", &stage[1..])
-                    }
-                    _ => return None,
-                };
-                Some(format!("{} {what}", event.at))
-            });
+        let lines = log.events.iter().filter(|(key, _)| keeps(key)).filter_map(|(_, event)| {
+            let what = match &event.what {
+                EventKind::Started { stage, .. } => format!("starts in {}", &stage[1..]),
+                EventKind::Moved { from, to, .. } => {
+                    format!("moves from {} to {}", &from[1..], &to[1..])
+                }
+                EventKind::Ended { stage, outcome, .. } => {
+                    format!("ends in {} as {outcome:?}", &stage[1..])
+                }
+                _ => return None,
+            };
+            Some(format!("{} {what}", event.at))
+        });
         let mut lines: Vec<String> = lines.collect();
         lines.sort();
         lines
@@ -257,11 +228,7 @@ impl<'s> World<'s> {
 
     /// The moves and sent messages with their times, ignoring IDs and the order within an instant.
     pub fn behaviour(&self) -> Vec<String> {
-        let sent = self
-            .simulation
-            .messages()
-            .iter()
-            .filter(|m| m.withdrawn.is_none());
+        let sent = self.simulation.messages().iter().filter(|m| m.withdrawn.is_none());
         let mut lines = self.moves(|_| true);
         lines.extend(sent.map(|m| format!("{} sends {:?}", m.at, subject(&m.action))));
         lines.sort();
@@ -278,11 +245,7 @@ impl<'s> World<'s> {
 }
 
 pub fn stage_map(scenario: &Scenario) -> BTreeMap<String, String> {
-    let renamed = scenario
-        .next
-        .as_ref()
-        .map(|(_, disguise)| *disguise)
-        .filter(|d| d.renamed);
+    let renamed = scenario.next.as_ref().map(|(_, disguise)| *disguise).filter(|d| d.renamed);
     let old = |n| crate::journeys::rename(&Disguise::default().name(n), &scenario.journey.names);
     let names = |disguise: Disguise| {
         (0..scenario.journey.stages.len()).map(move |n| (old(n), disguise.name(n)))

@@ -45,10 +45,7 @@ fn a_rendered_action_is_kept_until_it_is_settled() {
         other => panic!("one action is owed, not {other:?}"),
     };
     assert_eq!(action.action.to, "scoring");
-    assert_eq!(
-        String::from_utf8_lossy(&action.action.body),
-        r#"{"id":"c1","n":1,"who":["ann"]}"#
-    );
+    assert_eq!(String::from_utf8_lossy(&action.action.body), r#"{"id":"c1","n":1,"who":["ann"]}"#);
 }
 
 #[test]
@@ -72,12 +69,7 @@ fn the_result_of_an_awaited_action_is_a_fact() {
         SCORE,
         &[
             ("0s", r#"a.start {"who":"ann"}"#, "started one", "*"),
-            (
-                "1m",
-                "skipped score",
-                "",
-                r#"skipped cap | fact action.score.status="skipped""#,
-            ),
+            ("1m", "skipped score", "", r#"skipped cap | fact action.score.status="skipped""#),
             (
                 "2m",
                 r#"a.again {"who":"bob"}"#,
@@ -126,27 +118,15 @@ fn the_result_of_another_attempt_changes_nothing() {
     world.step("0s", r#"a.start {"who":"ann"}"#);
     let state = world.execution().clone();
     let compiled = crate::helper::compile(SCORE);
-    let customer = world
-        .simulation
-        .customer(&key())
-        .expect("a customer")
-        .clone();
+    let customer = world.simulation.customer(&key()).expect("a customer").clone();
     let number = state.owed[0].number;
     for (action, attempt) in [(number, 0), (number, 2), (number + 1, 1)] {
         let input = Input::ActionResult {
             action,
             attempt,
-            result: AttemptResult::Done {
-                detail: String::new(),
-            },
+            result: AttemptResult::Done { detail: String::new() },
         };
-        let events = decide(
-            &compiled,
-            &state,
-            &customer,
-            input,
-            Moment::now(state.started.at),
-        );
+        let events = decide(&compiled, &state, &customer, input, Moment::now(state.started.at));
         assert_eq!(events, Ok(Vec::new()), "action {action} attempt {attempt}");
     }
 }
@@ -283,10 +263,7 @@ stages:
     let mut world = World::new(&[journey]);
     world.step("0s", "a.start");
     let (_, events) = world.step("300m", "wait");
-    assert_eq!(
-        world.execution().owed.len(),
-        sojourn_journey::limits::OWED_ACTIONS
-    );
+    assert_eq!(world.execution().owed.len(), sojourn_journey::limits::OWED_ACTIONS);
     assert!(
         events.contains("incident one/repeat/0/do/0: action not owed: 256 are owed already"),
         "{events}"
@@ -316,11 +293,7 @@ stages:
     world.step("0s", "a.start");
     assert_eq!(ready(&world), ["stage/one/enter/0"]);
     world.step("1m", "retry first");
-    assert_eq!(
-        ready(&world),
-        ["stage/one/enter/0"],
-        "it is still owed, for later"
-    );
+    assert_eq!(ready(&world), ["stage/one/enter/0"], "it is still owed, for later");
     world.step("2m", "a.up");
     assert_eq!(ready(&world), ["stage/one/enter/0", "stage/one/leave/0"]);
     world.step("3m", "failed first");
@@ -363,23 +336,13 @@ stages:
     };
     let round = |state: &mut Execution, when: &str| {
         let timer = state.timers.first().expect("a timer").clone();
-        let input = Input::Timer {
-            visit: timer.visit,
-            place: &timer.place,
-            round: timer.round,
-        };
+        let input = Input::Timer { visit: timer.visit, place: &timer.place, round: timer.round };
         decided(state, when, input);
     };
     let done = |state: &mut Execution, when: &str, action: u64| {
-        let result = AttemptResult::Done {
-            detail: "200".to_owned(),
-        };
+        let result = AttemptResult::Done { detail: "200".to_owned() };
         let attempt = 1;
-        let input = Input::ActionResult {
-            action,
-            attempt,
-            result,
-        };
+        let input = Input::ActionResult { action, attempt, result };
         decided(state, when, input);
     };
     // The list position and number of each action that is ready.

@@ -45,25 +45,16 @@ fn a_file_has_defaults_and_names_what_it_reads() {
     assert_eq!(Vec::from_iter(audience.signal_types()), ["app.login"]);
     assert_eq!(Vec::from_iter(audience.attributes()), ["plan"]);
     let json = parse(r#"{"audience": "all", "title": "Everyone", "when": true, "settle": "0s"}"#);
-    assert_eq!(
-        (json.title.as_deref(), json.settle),
-        (Some("Everyone"), Span(0))
-    );
+    assert_eq!((json.title.as_deref(), json.settle), (Some("Everyone"), Span(0)));
 }
 
 #[test]
 fn mistakes_in_a_file_are_reported_with_their_lines() {
     let with = |line: &str| format!("{DORMANT}\n{line}");
     for (text, expected) in [
-        (
-            with("setle: 5m"),
-            "3:1: unknown key `setle`; did you mean `settle`?",
-        ),
+        (with("setle: 5m"), "3:1: unknown key `setle`; did you mean `settle`?"),
         (with("members: 5"), "the keys are audience, title"),
-        (
-            with("settle: soon"),
-            "3:9: settle: `soon` is not a valid duration",
-        ),
+        (with("settle: soon"), "3:9: settle: `soon` is not a valid duration"),
         (with("settle: -1m"), "must be between 0s and 7d"),
         (with("settle: 8d"), "must be between 0s and 7d"),
         (with("time_zone: Mars"), "`Mars` is not a known time zone"),
@@ -73,27 +64,14 @@ fn mistakes_in_a_file_are_reported_with_their_lines() {
             "the limit for an audience is 16384",
         ),
         ("audience: a".to_owned(), "the key `when` is missing"),
-        (
-            "when: customer.vip".to_owned(),
-            "the key `audience` is missing",
-        ),
-        (
-            "audience: Pro Users\nwhen: customer.vip".to_owned(),
-            "`Pro Users` is not a valid name",
-        ),
-        (
-            "- audience".to_owned(),
-            "expected the keys `audience` and `when`",
-        ),
+        ("when: customer.vip".to_owned(), "the key `audience` is missing"),
+        ("audience: Pro Users\nwhen: customer.vip".to_owned(), "`Pro Users` is not a valid name"),
+        ("- audience".to_owned(), "expected the keys `audience` and `when`"),
     ] {
         let found = messages(&text);
         assert!(found.contains(expected), "{expected}: {found}");
     }
-    assert_eq!(
-        messages("setle: 1m").lines().count(),
-        3,
-        "all problems are reported at once"
-    );
+    assert_eq!(messages("setle: 1m").lines().count(), 3, "all problems are reported at once");
 }
 
 #[test]
@@ -112,33 +90,15 @@ fn a_condition_is_refused_if_its_changes_could_not_be_followed() {
         ("count(shop.order) > 1", "calls `count` incorrectly"),
         ("sum(shop.order, 30d) > 1", "calls `sum` incorrectly"),
         ("count(shop.order, 0s) > 1", "which is not a period"),
-        (
-            "count(customer.a.joined, 1d) > 1",
-            "which is not a signal type",
-        ),
-        (
-            "count(shop.order, 1d, customer.vip) > 1",
-            "only `signal` is available there",
-        ),
-        (
-            "count(shop.order, 1d, happened(app.login)) > 1",
-            "only `signal` is available there",
-        ),
-        (
-            "count(shop.order, 1d, in_audience(vip)) > 1",
-            "only `signal` is available there",
-        ),
+        ("count(customer.a.joined, 1d) > 1", "which is not a signal type"),
+        ("count(shop.order, 1d, customer.vip) > 1", "only `signal` is available there"),
+        ("count(shop.order, 1d, happened(app.login)) > 1", "only `signal` is available there"),
+        ("count(shop.order, 1d, in_audience(vip)) > 1", "only `signal` is available there"),
     ] {
         let found = messages(&format!("audience: a\nwhen: \"{when}\""));
-        assert!(
-            found.starts_with("2:7: when: ") && found.contains(expected),
-            "{when}: {found}"
-        );
+        assert!(found.starts_with("2:7: when: ") && found.contains(expected), "{when}: {found}");
     }
-    let journey = WIN_BACK.replace(
-        "per_day: 1",
-        "per_day: 1, when: \"count(shop.order, 1d) > 1\"",
-    );
+    let journey = WIN_BACK.replace("per_day: 1", "per_day: 1, when: \"count(shop.order, 1d) > 1\"");
     assert!(problems(&journey).contains("only an audience can use"));
 }
 
@@ -166,57 +126,29 @@ fn a_test_file_takes_audiences_from_files_from_itself_or_from_its_caller() {
     let replaced = "audience: dormant\nwhen: customer.vip";
     assert_eq!(run(&format!("{inline}{TESTS}"), &[replaced]), "");
     let found = run(TESTS, &[replaced]);
-    assert!(
-        found.contains("step 2: audiences: expected [dormant], found []"),
-        "{found}"
-    );
+    assert!(found.contains("step 2: audiences: expected [dormant], found []"), "{found}");
 }
 
 #[test]
 fn a_test_never_passes_for_lack_of_an_audience() {
     for (top, expected) in [
-        (
-            "",
-            "the journey uses the audience `dormant`, which is not defined",
-        ),
-        (
-            "audiences: [gone.yaml]",
-            "1:13: `audiences`: gone.yaml cannot be read",
-        ),
-        (
-            "audiences: [broken.yaml]",
-            "broken.yaml:1:1: the key `when` is missing",
-        ),
-        (
-            "audiences: [dormant.yaml, dormant.yaml]",
-            "`dormant` is listed twice",
-        ),
-        (
-            "audiences: [5]",
-            "expected the path of an audience file, or a definition",
-        ),
+        ("", "the journey uses the audience `dormant`, which is not defined"),
+        ("audiences: [gone.yaml]", "1:13: `audiences`: gone.yaml cannot be read"),
+        ("audiences: [broken.yaml]", "broken.yaml:1:1: the key `when` is missing"),
+        ("audiences: [dormant.yaml, dormant.yaml]", "`dormant` is listed twice"),
+        ("audiences: [5]", "expected the path of an audience file, or a definition"),
     ] {
         let found = run(&format!("{top}{TESTS}"), &[]);
         assert!(found.contains(expected), "{top}: {found}");
     }
     let found = run(&TESTS.replace("[dormant]", "[dromant]"), &[DORMANT]);
-    assert!(
-        found.contains("expects the audience `dromant`, which is not defined"),
-        "{found}"
-    );
+    assert!(found.contains("expects the audience `dromant`, which is not defined"), "{found}");
 }
 
 fn trial(tests: &str, workspace: &[&str]) -> Trial<Vec<String>> {
     let audiences: Vec<_> = workspace.iter().map(|text| parse(text)).collect();
     let journey = compile(WIN_BACK);
-    try_out_checked(
-        tests,
-        &journey,
-        &audiences,
-        || None,
-        None,
-        |step| Ok(step.failures),
-    )
+    try_out_checked(tests, &journey, &audiences, || None, None, |step| Ok(step.failures))
 }
 
 #[test]
@@ -225,17 +157,10 @@ fn a_trial_uses_the_audiences_of_the_workspace_that_are_named() {
     let tried = trial(&format!("audiences: [dormant.yaml]{TESTS}"), &workspace);
     assert_eq!(tried.problems, []);
     assert_eq!(tried.tests[0].steps.concat(), [""; 0]);
-    assert!(
-        tried.as_test.contains("audiences: [dormant] }"),
-        "{}",
-        tried.as_test
-    );
+    assert!(tried.as_test.contains("audiences: [dormant] }"), "{}", tried.as_test);
     assert_eq!(run(&tried.as_test, &[]), "");
     let missing = trial(TESTS, &[]).problems;
-    assert!(
-        missing[0].message.contains("create it in this workspace"),
-        "{missing:?}"
-    );
+    assert!(missing[0].message.contains("create it in this workspace"), "{missing:?}");
 }
 
 #[test]
@@ -245,26 +170,17 @@ fn a_trial_suggests_the_signals_and_the_wait_that_lead_into_an_audience() {
     let kinds: Vec<&str> = first.signals.iter().map(|s| s.kind.as_str()).collect();
     assert_eq!(kinds, ["app.login", "crm.contact.updated"]);
     assert_eq!(first.signals[1].attributes["plan"].to_text(), "pro");
-    let signed_up = empty.replace(
-        "[]",
-        "[{ signal: crm.contact.updated, attributes: { plan: pro } }]",
-    );
+    let signed_up =
+        empty.replace("[]", "[{ signal: crm.contact.updated, attributes: { plan: pro } }]");
     let tried = trial(&signed_up, &[DORMANT]).tests.remove(0);
-    assert_eq!(
-        tried.next.due,
-        Some(tried.start.plus(Span::from_seconds(14 * 86_400)))
-    );
+    assert_eq!(tried.next.due, Some(tried.start.plus(Span::from_seconds(14 * 86_400))));
 }
 
 #[test]
 fn a_replay_computes_memberships_from_the_recorded_signals() {
     let steps = [
         ReplayStep::Signal(signal("web.signup", "1", at("0s"))),
-        ReplayStep::Signal(signal(
-            r#"crm.updated attributes={"plan":"pro"}"#,
-            "2",
-            at("10d"),
-        )),
+        ReplayStep::Signal(signal(r#"crm.updated attributes={"plan":"pro"}"#, "2", at("10d"))),
     ];
     let replay = |audiences: &[Arc<Audience>]| {
         let mut replay = Replay::new(compile(WIN_BACK)).with_audiences(audiences);

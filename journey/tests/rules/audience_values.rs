@@ -50,11 +50,7 @@ fn the_coming_days_include_today_but_not_a_time_that_has_passed() {
         (at("2d1m").to_string().as_str(), "2d2m", "no"),
     ] {
         let signals = [format!(r#"crm.set attributes={{"x":"{value}"}}"#)];
-        assert_eq!(
-            verdict("", &when, &signals, later),
-            expected,
-            "{value} after {later}"
-        );
+        assert_eq!(verdict("", &when, &signals, later), expected, "{value} after {later}");
     }
 }
 
@@ -74,25 +70,13 @@ fn attributes_are_read_by_their_meaning() {
         ("customer.x in [1, 2]", r#""2.0""#, "yes"),
         ("customer.x == '7'", r#""007""#, "no"),
         ("customer.x + '1' == '11'", r#""1""#, "yes"),
-        (
-            "customer.x.a < customer.x.b",
-            r#"{"a":"9","b":"10"}"#,
-            "yes",
-        ),
+        ("customer.x.a < customer.x.b", r#"{"a":"9","b":"10"}"#, "yes"),
         ("customer.x < 5", r#""""#, "unknown"),
         ("customer.x < 5", r#""1,500""#, "error"),
         ("customer.x != true", r#""TRUE""#, "no"),
         ("customer.x != 0", r#""0,00""#, "error"),
-        (
-            "customer.x.a < customer.x.b",
-            r#"{"a":"1,500","b":"200"}"#,
-            "error",
-        ),
-        (
-            "timestamp(customer.x) > now || customer.x",
-            r#""""#,
-            "unknown",
-        ),
+        ("customer.x.a < customer.x.b", r#"{"a":"1,500","b":"200"}"#, "error"),
+        ("timestamp(customer.x) > now || customer.x", r#""""#, "unknown"),
         ("!customer.x", r#""false""#, "yes"),
         ("customer.x.contains('vip')", r#"["vip"]"#, "yes"),
         ("timestamp(customer.x) > now", "1700000000000", "no"),
@@ -101,17 +85,10 @@ fn attributes_are_read_by_their_meaning() {
         ("timestamp(customer.x) > now", r#""01/02/2027""#, "error"),
     ] {
         let signals = [format!(r#"crm.set attributes={{"x":{value}}}"#)];
-        assert_eq!(
-            verdict("", when, &signals, "1h"),
-            expected,
-            "{when}: {value}"
-        );
+        assert_eq!(verdict("", when, &signals, "1h"), expected, "{when}: {value}");
     }
     let signals = ["a.b", r#"a.b attributes={"timezone":"UTC"}"#].map(String::from);
-    assert_eq!(
-        verdict("", "has(customer.time_zone)", &signals, "1h"),
-        "yes"
-    );
+    assert_eq!(verdict("", "has(customer.time_zone)", &signals, "1h"), "yes");
 }
 
 #[test]
@@ -160,14 +137,8 @@ fn a_missed_email_is_recognised_however_the_condition_is_written() {
     ] {
         let when = when
             .replace("SENT", "happened(email.sent, signal.data.template == 'a')")
-            .replace(
-                "OPENED",
-                "happened(email.opened, signal.data.template in ['b', 'c'])",
-            )
-            .replace(
-                "CLICKS",
-                "count(email.clicked, 9d, signal.data.template == 'd')",
-            );
+            .replace("OPENED", "happened(email.opened, signal.data.template in ['b', 'c'])")
+            .replace("CLICKS", "count(email.clicked, 9d, signal.data.template == 'd')");
         let text = format!("{{ audience: a, when: \"{when}\" }}");
         let audience = Audience::parse(&text).expect(&when);
         assert_eq!(audience.when.negated_texts().concat(), expected, "{when}");
@@ -222,17 +193,9 @@ fn totals_read_numeric_text_and_are_unknown_where_a_failure_matters() {
         (LARGE, "!= 2", r#""n/a" "n/a""#, "1h", "unknown"),
         (SUM, "!= 1500", r#""1,500""#, "1h", "unknown"),
         (SUM, "< 100", r#""1,500" 2"#, "1h", "unknown"),
-        (
-            "sum(a.order, 9d, signal.data.n + signal.data.n)",
-            "== 10",
-            r#""5""#,
-            "1h",
-            "yes",
-        ),
+        ("sum(a.order, 9d, signal.data.n + signal.data.n)", "== 10", r#""5""#, "1h", "yes"),
     ] {
-        let orders = amounts
-            .split(' ')
-            .map(|n| format!(r#"a.order {{"n":{n}}}"#));
+        let orders = amounts.split(' ').map(|n| format!(r#"a.order {{"n":{n}}}"#));
         let (when, orders) = (format!("{total} {test}"), Vec::from_iter(orders));
         let found = verdict("new_customers: include,", &when, &orders, later);
         assert_eq!(found, expected, "{when}: {amounts}");
@@ -260,16 +223,8 @@ fn an_audience_chooses_its_zone_and_whether_new_customers_count() {
 fn happened_can_select_signals_by_their_data() {
     let signals = [r#"a.mail {"name":"x, (y)","n":"n/a"}"#, "a.mail"].map(String::from);
     for (when, later, expected) in [
-        (
-            "happened(a.mail, signal.data.name == 'x, (y)')",
-            "900d",
-            "yes",
-        ),
-        (
-            "happened(a.mail) && !happened(a.mail, signal.data.name == 'z')",
-            "1h",
-            "yes",
-        ),
+        ("happened(a.mail, signal.data.name == 'x, (y)')", "900d", "yes"),
+        ("happened(a.mail) && !happened(a.mail, signal.data.name == 'z')", "1h", "yes"),
         ("happened(a.mail, 2d, has(signal.data.name))", "1d", "yes"),
         ("happened(a.mail, 2d, has(signal.data.name))", "3d", "no"),
         ("!happened(a.mail, signal.data.n > 1)", "1h", "unknown"),

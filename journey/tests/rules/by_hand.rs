@@ -28,12 +28,8 @@ stages:
     end: done
 "#;
 
-const ENTER: (&str, &str, &str, &str) = (
-    "0s",
-    "a.start",
-    "started one",
-    "start one 1 | arm one/1 5d | do one/enter/0",
-);
+const ENTER: (&str, &str, &str, &str) =
+    ("0s", "a.start", "started one", "start one 1 | arm one/1 5d | do one/enter/0");
 
 #[test]
 fn an_override_runs_leaving_and_entering_actions_and_the_transitions_when_asked() {
@@ -59,12 +55,7 @@ fn an_override_runs_leaving_and_entering_actions_and_the_transitions_when_asked(
                 "",
                 "do one/leave/0 | do one/0/do/0 | one>two 4 (override ann) | do two/enter/0",
             ),
-            (
-                "4m",
-                "override end",
-                "",
-                "two>end 5 (override ann) | completed end done",
-            ),
+            ("4m", "override end", "", "two>end 5 (override ann) | completed end done"),
         ],
     );
 }
@@ -76,19 +67,9 @@ fn a_command_is_refused_with_what_would_be_accepted() {
         &[
             ENTER,
             ("1m", "override tow", "did you mean `two`?", ""),
-            (
-                "2m",
-                "override elsewhere_entirely",
-                "expected one of one, two, late, end",
-                "",
-            ),
+            ("2m", "override elsewhere_entirely", "expected one of one, two, late, end", ""),
             ("3m", "visit 7 override two", "visit 1 (stage `one`)", ""),
-            (
-                "4m",
-                "override+ end",
-                "no transition leads from `one` to `end`",
-                "",
-            ),
+            ("4m", "override+ end", "no transition leads from `one` to `end`", ""),
             ("5m", "resume", "it is not held", ""),
             ("6m", "stop Not A Slug", "not a valid name", ""),
             ("7m", "hold", "", "held ann"),
@@ -157,28 +138,17 @@ fn the_queue_of_a_held_execution_has_a_limit() {
         assert_eq!(world.step("2m", "a.back").0, "held");
     }
     let (answer, events) = world.step("3m", "a.back");
-    assert!(
-        answer.starts_with("refused: held queue full: 1000 signals wait"),
-        "{answer}"
-    );
+    assert!(answer.starts_with("refused: held queue full: 1000 signals wait"), "{answer}");
     assert!(events.starts_with("refused held queue full"), "{events}");
     let (_, events) = world.step("4m", "resume");
-    assert_eq!(
-        events.matches("take | unmatched a.back").count(),
-        limits::WAITING_SIGNALS
-    );
+    assert_eq!(events.matches("take | unmatched a.back").count(), limits::WAITING_SIGNALS);
     // The queue also has a limit in bytes.
     let mut world = World::new(&[J]);
     world.step("0s", "a.start");
     world.step("1m", "hold");
     let big = format!(r#"a.back {{"text":"{}"}}"#, "x".repeat(200 * 1024));
     assert_eq!(world.step("2m", &big).0, "held");
-    assert!(
-        world
-            .step("3m", &big)
-            .0
-            .starts_with("refused: held queue full")
-    );
+    assert!(world.step("3m", &big).0.starts_with("refused: held queue full"));
 }
 
 #[test]
@@ -186,16 +156,9 @@ fn a_held_journey_holds_all_its_executions_until_it_is_released() {
     let mut world = World::new(&[J]);
     world.step("0s", "a.start");
     let compiled = compile(J);
-    let customer = world
-        .simulation
-        .customer(&key())
-        .expect("a customer")
-        .clone();
+    let customer = world.simulation.customer(&key()).expect("a customer").clone();
     let mut state = world.execution().clone();
-    let closed = |at: Time| Moment {
-        gate: Gate::Held,
-        ..Moment::now(at)
-    };
+    let closed = |at: Time| Moment { gate: Gate::Held, ..Moment::now(at) };
     let now = crate::helper::at("1h");
     let up = signal("a.up", "s", now);
     let mut apply = |input: Input<'_>, moment: Moment| {
@@ -207,16 +170,9 @@ fn a_held_journey_holds_all_its_executions_until_it_is_released() {
     };
     let (events, state) = apply(Input::Signal(&up), closed(now));
     assert_eq!(fate(&events), Fate::Held);
-    assert!(
-        owed(&state).contains(&Effect::Release),
-        "what waits is owed"
-    );
+    assert!(owed(&state).contains(&Effect::Release), "what waits is owed");
     let (events, _) = apply(Input::Release, closed(now));
-    assert_eq!(
-        events,
-        Vec::new(),
-        "while the journey is held nothing is released"
-    );
+    assert_eq!(events, Vec::new(), "while the journey is held nothing is released");
     let (events, state) = apply(Input::Release, Moment::now(now));
     assert!(matches!(fate(&events), Fate::Moved { .. }), "{events:?}");
     assert_eq!(state.visit.stage, "two");
@@ -225,14 +181,8 @@ fn a_held_journey_holds_all_its_executions_until_it_is_released() {
 
 #[test]
 fn stop_ends_without_actions() {
-    let world = check(
-        J,
-        &[
-            ENTER,
-            ("1m", "stop", "", "stopped one - by ann"),
-            ("2m", "a.up", "ended", ""),
-        ],
-    );
+    let world =
+        check(J, &[ENTER, ("1m", "stop", "", "stopped one - by ann"), ("2m", "a.up", "ended", "")]);
     let state = world.execution();
     assert!(state.timers.is_empty() && state.waiting.is_empty());
 }
@@ -241,23 +191,11 @@ fn stop_ends_without_actions() {
 fn commands_keep_their_stored_names() {
     let to = "open".to_owned();
     for (what, word) in [
-        (
-            CommandKind::Override {
-                to,
-                run_actions: false,
-            },
-            "override",
-        ),
+        (CommandKind::Override { to, run_actions: false }, "override"),
         (CommandKind::Hold, "hold"),
         (CommandKind::Resume, "resume"),
         (CommandKind::Stop { outcome: None }, "stop"),
-        (
-            CommandKind::RetryAction {
-                action: 1,
-                new_key: false,
-            },
-            "retry_action",
-        ),
+        (CommandKind::RetryAction { action: 1, new_key: false }, "retry_action"),
         (CommandKind::SkipAction { action: 1 }, "skip_action"),
     ] {
         assert_eq!(what.word(), word);

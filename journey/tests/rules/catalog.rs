@@ -49,11 +49,7 @@ impl Catalog for Shelf {
 }
 
 fn shelf(state: JourneyState) -> Shelf {
-    Shelf {
-        versions: vec![compile(ONE), compile(ONE)],
-        live: Some(2),
-        state,
-    }
+    Shelf { versions: vec![compile(ONE), compile(ONE)], live: Some(2), state }
 }
 
 /// A customer whose run of version 1 is active.
@@ -61,15 +57,7 @@ fn inside() -> Customer {
     let compiled = compile(ONE);
     let mut customer = Customer::new(key());
     let start = signal("a.start", "s0", at("0s"));
-    for event in enter(
-        &compiled,
-        1,
-        &customer,
-        &start,
-        None,
-        1,
-        Moment::of(&start, at("0s")),
-    ) {
+    for event in enter(&compiled, 1, &customer, &start, None, 1, Moment::of(&start, at("0s"))) {
         customer.note("j", None, 1, &event);
     }
     customer
@@ -77,13 +65,7 @@ fn inside() -> Customer {
 
 fn parts(shelf: &Shelf, customer: Option<&Customer>, what: &str) -> Vec<String> {
     let customer = customer.map(|c| Arc::new(c.clone()));
-    let planned = plan(
-        shelf,
-        customer.as_ref(),
-        &key(),
-        &signal(what, "s", at("1h")),
-        at("1h"),
-    );
+    let planned = plan(shelf, customer.as_ref(), &key(), &signal(what, "s", at("1h")), at("1h"));
     let texts = planned.parts.iter().map(|part| match part {
         PlanPart::Existing { run, version, .. } => format!("existing run {run} version {version}"),
         PlanPart::Enter { run, version, .. } => format!("enter run {run} version {version}"),
@@ -96,10 +78,7 @@ fn parts(shelf: &Shelf, customer: Option<&Customer>, what: &str) -> Vec<String> 
 #[test]
 fn active_runs_keep_their_version_and_new_runs_use_the_live_one() {
     let shelf = shelf(JourneyState::Active);
-    assert_eq!(
-        parts(&shelf, Some(&inside()), "a.up"),
-        ["existing run 1 version 1"]
-    );
+    assert_eq!(parts(&shelf, Some(&inside()), "a.up"), ["existing run 1 version 1"]);
     assert_eq!(parts(&shelf, None, "a.start"), ["enter run 1 version 2"]);
     assert_eq!(parts(&shelf, None, "a.up"), [] as [&str; 0]);
 }
@@ -107,16 +86,8 @@ fn active_runs_keep_their_version_and_new_runs_use_the_live_one() {
 #[test]
 fn a_deactivated_journey_is_closed_to_entry() {
     let table = [
-        (
-            JourneyState::Held,
-            "existing run 1 version 1",
-            "refused the journey is held",
-        ),
-        (
-            JourneyState::Draining,
-            "existing run 1 version 1",
-            "refused the journey is draining",
-        ),
+        (JourneyState::Held, "existing run 1 version 1", "refused the journey is held"),
+        (JourneyState::Draining, "existing run 1 version 1", "refused the journey is draining"),
         (
             JourneyState::Dropped,
             "refused the journey is deactivated",
@@ -125,9 +96,7 @@ fn a_deactivated_journey_is_closed_to_entry() {
     ];
     for (state, existing, entering) in table {
         let shelf = shelf(state);
-        let [found] = parts(&shelf, Some(&inside()), "a.up")
-            .try_into()
-            .expect("one part");
+        let [found] = parts(&shelf, Some(&inside()), "a.up").try_into().expect("one part");
         assert!(found.starts_with(existing), "{state:?}: {found}");
         let [found] = parts(&shelf, None, "a.start").try_into().expect("one part");
         assert!(found.starts_with(entering), "{state:?}: {found}");
@@ -136,15 +105,9 @@ fn a_deactivated_journey_is_closed_to_entry() {
 
 #[test]
 fn without_a_live_version_signals_still_reach_existing_runs() {
-    let shelf = Shelf {
-        live: None,
-        ..shelf(JourneyState::Active)
-    };
+    let shelf = Shelf { live: None, ..shelf(JourneyState::Active) };
     let mut customer = inside();
-    assert_eq!(
-        parts(&shelf, Some(&customer), "a.start"),
-        ["existing run 1 version 1"]
-    );
+    assert_eq!(parts(&shelf, Some(&customer), "a.start"), ["existing run 1 version 1"]);
     customer.runs[0].status = sojourn_journey::execution::Status::Completed;
     customer.runs[0].ended = Some(at("1m"));
     assert_eq!(parts(&shelf, Some(&customer), "a.start"), ["ended run 1"]);
@@ -155,37 +118,15 @@ fn a_record_keeps_the_latest_run_of_each_instance() {
     use sojourn_journey::event::{Event, EventKind};
     use sojourn_journey::execution::Status;
     let mut customer = inside();
-    let event = |number, what| Event {
-        number,
-        at: at("2h"),
-        occurred: at("2h"),
-        what,
-    };
+    let event = |number, what| Event { number, at: at("2h"), occurred: at("2h"), what };
     let by = |t: &str| t.to_owned();
-    customer.note(
-        "j",
-        None,
-        1,
-        &event(
-            1,
-            EventKind::Held {
-                actor: by("ann"),
-                reason: by("why"),
-            },
-        ),
-    );
+    customer.note("j", None, 1, &event(1, EventKind::Held { actor: by("ann"), reason: by("why") }));
     assert_eq!(customer.runs[0].status, Status::Held);
     customer.note(
         "j",
         None,
         1,
-        &event(
-            2,
-            EventKind::Resumed {
-                actor: by("ann"),
-                reason: by("why"),
-            },
-        ),
+        &event(2, EventKind::Resumed { actor: by("ann"), reason: by("why") }),
     );
     assert_eq!(customer.runs[0].status, Status::Active);
     let ended = EventKind::Ended {
@@ -196,10 +137,7 @@ fn a_record_keeps_the_latest_run_of_each_instance() {
         lapsed: None,
     };
     customer.note("j", None, 1, &event(3, ended.clone()));
-    assert_eq!(
-        (customer.runs[0].status, customer.runs[0].ended),
-        (Status::Exited, Some(at("2h")))
-    );
+    assert_eq!((customer.runs[0].status, customer.runs[0].ended), (Status::Exited, Some(at("2h"))));
     for run in 2..5 {
         let started = EventKind::Started {
             journey: by("j"),
@@ -212,14 +150,7 @@ fn a_record_keeps_the_latest_run_of_each_instance() {
         customer.note("j", None, run, &event(0, started));
         customer.note("j", None, run, &event(1, ended.clone()));
     }
-    assert_eq!(
-        customer
-            .runs
-            .iter()
-            .map(|r| (r.run, r.version))
-            .collect::<Vec<_>>(),
-        [(4, 2)]
-    );
+    assert_eq!(customer.runs.iter().map(|r| (r.run, r.version)).collect::<Vec<_>>(), [(4, 2)]);
 }
 
 const EACH: &str = r#"
@@ -243,12 +174,7 @@ fn the_record_forgets_the_runs_that_ended_first_and_gives_no_number_twice() {
     let mut customer = Customer::new(key());
     let note = |customer: &mut Customer, instance: &str, run, second, what| {
         let time = at("0s").plus(Span::from_seconds(second));
-        let event = Event {
-            number: 0,
-            at: time,
-            occurred: time,
-            what,
-        };
+        let event = Event { number: 0, at: time, occurred: time, what };
         customer.note("each", Some(instance), run, &event);
     };
     let started = |instance: &str, run| EventKind::Started {
@@ -299,11 +225,7 @@ fn the_record_forgets_the_runs_that_ended_first_and_gives_no_number_twice() {
     assert_eq!(customer.forgotten, 8);
 
     // A dropped run no longer prevents re-entry, and its number is not reused. A remembered run still prevents it.
-    let shelf = Shelf {
-        versions: vec![compile(EACH)],
-        live: Some(1),
-        state: JourneyState::Active,
-    };
+    let shelf = Shelf { versions: vec![compile(EACH)], live: Some(1), state: JourneyState::Active };
     let planned = |what: &str, instance: &str| {
         let what = format!(r#"{what} {{"i":"{instance}"}}"#);
         parts(&shelf, Some(&customer), &what)

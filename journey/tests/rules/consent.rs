@@ -32,11 +32,7 @@ fn only_later_explicit_consent_lifts_an_opt_out() {
         (&[("3d", OUT), ("1d", OUT), ("2d", CONSENT)], true),
         (&[("1d", OUT), ("2d", CONSENT), ("3d", OUT)], true),
     ] {
-        assert_eq!(
-            unsubscribed(Customer::new(key()), signals),
-            expected,
-            "{signals:?}"
-        );
+        assert_eq!(unsubscribed(Customer::new(key()), signals), expected, "{signals:?}");
     }
 }
 
@@ -44,10 +40,7 @@ fn only_later_explicit_consent_lifts_an_opt_out() {
 fn an_opt_out_that_an_earlier_release_stored_as_text_counts() {
     for name in ["unsubscribed", "Unsubscribed"] {
         let mut customer = Customer::new(key());
-        let stored = Attribute {
-            value: Value::String("TRUE".into()),
-            occurred: at("1d"),
-        };
+        let stored = Attribute { value: Value::String("TRUE".into()), occurred: at("1d") };
         customer.attributes.insert(name.into(), stored);
         assert!(unsubscribed(customer.clone(), &[]));
         for value in ["\"no\"", "\"\""] {

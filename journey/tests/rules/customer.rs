@@ -36,12 +36,7 @@ fn an_attribute_change_wakes_the_receiving_execution() {
             "do one/leave/0 | one>gold 2 (condition one/0) | completed gold gold",
         )],
         &[
-            (
-                "1h",
-                r#"x.y attributes={"blocked":false}"#,
-                "unmatched",
-                "unmatched x.y",
-            ),
+            ("1h", r#"x.y attributes={"blocked":false}"#, "unmatched", "unmatched x.y"),
             (
                 "2h",
                 r#"x.y attributes={"blocked":true}"#,
@@ -50,12 +45,7 @@ fn an_attribute_change_wakes_the_receiving_execution() {
             ),
         ],
         &[
-            (
-                "1h",
-                r#"x.y attributes={"due":"2026-01-08T08:00:00Z"}"#,
-                "unmatched",
-                "arm one/3 3d",
-            ),
+            ("1h", r#"x.y attributes={"due":"2026-01-08T08:00:00Z"}"#, "unmatched", "arm one/3 3d"),
             (
                 "2h",
                 r#"x.y attributes={"due":"2026-01-07T08:00:00Z"}"#,
@@ -86,12 +76,7 @@ fn an_attribute_change_wakes_the_receiving_execution() {
             ("1d", "wait", "", "fire one/stalled_after | stalled"),
         ],
         &[
-            (
-                "1h",
-                r#"x.y attributes={"level":3}"#,
-                "recorded",
-                "var level=3",
-            ),
+            ("1h", r#"x.y attributes={"level":3}"#, "recorded", "var level=3"),
             (
                 "2h",
                 r#"x.y attributes={"level":4}"#,
@@ -139,25 +124,10 @@ fn the_other_instances_of_the_customer_wake_too_in_the_same_decision() {
     check(
         &orders(),
         &[
-            (
-                "0s",
-                r#"a.start {"order":"o1"}"#,
-                "started one",
-                "start one 1",
-            ),
-            (
-                "1m",
-                r#"a.start {"order":"o2"}"#,
-                "started one",
-                "start one 1",
-            ),
+            ("0s", r#"a.start {"order":"o1"}"#, "started one", "start one 1"),
+            ("1m", r#"a.start {"order":"o2"}"#, "started one", "start one 1"),
             // The other execution is unaffected, so it has no part in the decision.
-            (
-                "1h",
-                r#"x.y {"order":"o2"} attributes={"mood":1}"#,
-                "unmatched",
-                "unmatched x.y",
-            ),
+            ("1h", r#"x.y {"order":"o2"} attributes={"mood":1}"#, "unmatched", "unmatched x.y"),
             (
                 "2h",
                 r#"x.y {"order":"o2"} attributes={"due":"2026-01-08T08:00:00Z"}"#,
@@ -224,10 +194,8 @@ stages:
       - { to: end, on: a.up, when: 'customer.tier == "gold"' }
   - { stage: end, end: done }
 "#;
-    let world = check_all(
-        &[deaf, &orders()],
-        &[("0s", r#"a.start {"order":"o1"}"#, "started", "*")],
-    );
+    let world =
+        check_all(&[deaf, &orders()], &[("0s", r#"a.start {"order":"o1"}"#, "started", "*")]);
     let asks = |name| world.simulation.journey(name).map(|j| j.wakes_on_customer);
     assert_eq!((asks("deaf"), asks("care")), (Some(false), Some(true)));
 }
@@ -279,12 +247,7 @@ fn customer_changes_during_a_hold_apply_on_resume() {
                 "",
                 "fire one/3 | do one/leave/0 | one>late 2 (timer one/3) | completed late late | waits one/3",
             ),
-            (
-                "3d",
-                r#"x.y {"order":"o1"} attributes={"due":"2026-01-20T08:00:00Z"}"#,
-                "ended",
-                "",
-            ),
+            ("3d", r#"x.y {"order":"o1"} attributes={"due":"2026-01-20T08:00:00Z"}"#, "ended", ""),
             (
                 "4d",
                 "resume",
@@ -302,12 +265,7 @@ fn customer_changes_during_a_hold_apply_on_resume() {
         &[
             ENTER,
             ("1h", "hold", "", "held ann"),
-            (
-                "2h",
-                r#"x.y attributes={"tier":"gold"}"#,
-                "held",
-                "queue x.y",
-            ),
+            ("2h", r#"x.y attributes={"tier":"gold"}"#, "held", "queue x.y"),
             (
                 "3h",
                 "resume",

@@ -66,8 +66,7 @@ impl Record {
 
     fn take(&mut self, now: Time, drop_before: Time) -> Option<Signal> {
         let (dates, dropped) = (&mut self.dates, &mut self.dropped);
-        self.rules
-            .take_due(&self.customer, dates, now, drop_before, dropped)
+        self.rules.take_due(&self.customer, dates, now, drop_before, dropped)
     }
 
     /// Fires the next date, which must not fire early or twice.
@@ -91,72 +90,28 @@ fn schedules_follow_the_calendar() {
         // Three days before 8 January at 09:00 in Berlin is exactly now, so the first future
         // occurrence is next year's.
         (local, "1990-01-08", "2027-01-05T08:00"),
-        (
-            "every: year, zone: customer.typo",
-            "1990-05-17",
-            "2026-05-17T00:00",
-        ),
-        (
-            "every: year, zone: customer.none",
-            "1990-05-17",
-            "2026-05-17T00:00",
-        ),
-        (
-            YEARLY,
-            "2000-02-29",
-            "2026-02-28T09:00 2027-02-28T09:00 2028-02-29T09:00",
-        ),
-        (
-            YEARLY,
-            "--02-29",
-            "2026-02-28T09:00 2027-02-28T09:00 2028-02-29T09:00",
-        ),
-        (
-            "every: month",
-            "2025-10-31",
-            "2026-01-31T00:00 2026-02-28T00:00 2026-03-31T00:00",
-        ),
+        ("every: year, zone: customer.typo", "1990-05-17", "2026-05-17T00:00"),
+        ("every: year, zone: customer.none", "1990-05-17", "2026-05-17T00:00"),
+        (YEARLY, "2000-02-29", "2026-02-28T09:00 2027-02-28T09:00 2028-02-29T09:00"),
+        (YEARLY, "--02-29", "2026-02-28T09:00 2027-02-28T09:00 2028-02-29T09:00"),
+        ("every: month", "2025-10-31", "2026-01-31T00:00 2026-02-28T00:00 2026-03-31T00:00"),
         (
             "every: month, offset: 1d",
             "2025-11-30",
             "2026-01-31T00:00 2026-03-01T00:00 2026-03-31T00:00",
         ),
-        (
-            "every: month, offset: -90d",
-            "2020-01-10",
-            "2026-01-10T00:00 2026-02-09T00:00",
-        ),
+        ("every: month, offset: -90d", "2020-01-10", "2026-01-10T00:00 2026-02-09T00:00"),
         (YEARLY, "2028-06-01", "2028-06-01T09:00 2029-06-01T09:00"),
         (YEARLY, "2026-01-05T07:00:00Z", "2027-01-05T09:00"),
         (YEARLY, "2025-01-05T07:00:00Z", "2026-01-05T09:00"),
         // Berlin skips 02:30 on 29 March 2026, and has it twice on 25 October.
         (night, "1990-03-29", "2026-03-29T01:30 2027-03-29T00:30"),
         (night, "1990-10-25", "2026-10-25T00:30"),
-        (
-            "zone: Europe/Berlin",
-            "2026-10-25T01:30:00Z",
-            "2026-10-25T01:30 never",
-        ),
-        (
-            "zone: Europe/Berlin, offset: -1d",
-            "2026-03-29T12:00",
-            "2026-03-28T11:00 never",
-        ),
-        (
-            "zone: Europe/Berlin, offset: -24h",
-            "2026-03-29T12:00",
-            "2026-03-28T10:00 never",
-        ),
-        (
-            "offset: -1d2h",
-            "2026-02-10T18:00:00-05:00",
-            "2026-02-09T21:00 never",
-        ),
-        (
-            "every: year, zone: America/New_York",
-            "1990-05-17T00:00:00Z",
-            "2026-05-17T04:00",
-        ),
+        ("zone: Europe/Berlin", "2026-10-25T01:30:00Z", "2026-10-25T01:30 never"),
+        ("zone: Europe/Berlin, offset: -1d", "2026-03-29T12:00", "2026-03-28T11:00 never"),
+        ("zone: Europe/Berlin, offset: -24h", "2026-03-29T12:00", "2026-03-28T10:00 never"),
+        ("offset: -1d2h", "2026-02-10T18:00:00-05:00", "2026-02-09T21:00 never"),
+        ("every: year, zone: America/New_York", "1990-05-17T00:00:00Z", "2026-05-17T04:00"),
         ("offset: -3d", "2026-01-07", "never"),
         ("at: '09:00'", "--05-17", "never"),
     ];
@@ -196,13 +151,7 @@ fn a_stored_date_keeps_its_day() {
         "1990-05-18T02:00:00Z",
         "642902400",
     ];
-    let numbers = [
-        "19900517",
-        "642902400",
-        "642902400000",
-        "642902400.0",
-        "-303782400",
-    ];
+    let numbers = ["19900517", "642902400", "642902400000", "642902400.0", "-303782400"];
     let values = texts.map(|text| format!("{text:?}"));
     for value in values.iter().map(String::as_str).chain(numbers) {
         assert_eq!(next(value), "2026-05-17T16:00:00Z", "{value}");
@@ -218,16 +167,7 @@ fn a_stored_date_keeps_its_day() {
         "1900-01-01",
         "1970-01-01T00:00:00Z",
     ];
-    let others = [
-        "0",
-        "1990",
-        "33010",
-        "-9223372036854775808",
-        "1e300",
-        "null",
-        "true",
-        "[]",
-    ];
+    let others = ["0", "1990", "33010", "-9223372036854775808", "1e300", "null", "true", "[]"];
     let values = unreadable.map(|text| format!("{text:?}"));
     for value in values.iter().map(String::as_str).chain(others) {
         assert_eq!(next(value), "never", "{value}");
@@ -251,13 +191,7 @@ fn a_date_that_cannot_be_used_is_explained() {
         problem("at: '09:00'", yearless).as_deref(),
         Some("`--05-17` has no year; store the year, or add `every` to the rule")
     );
-    for fine in [
-        yearless,
-        r#"{"d":"1990-05-17"}"#,
-        r#"{"d":" "}"#,
-        r#"{"d":null}"#,
-        "{}",
-    ] {
+    for fine in [yearless, r#"{"d":"1990-05-17"}"#, r#"{"d":" "}"#, r#"{"d":null}"#, "{}"] {
         assert_eq!(problem(YEARLY, fine), None, "{fine}");
     }
 }
@@ -271,21 +205,9 @@ fn an_edit_never_fires_a_date_twice_in_its_period() {
         record
     };
     for (every, edit, expected) in [
-        (
-            "every: year,",
-            r#"{"d":"1990-03-02"}"#,
-            "2027-03-02T09:00:00Z",
-        ),
-        (
-            "every: year,",
-            r#"{"zone":"Pacific/Honolulu"}"#,
-            "2027-03-01T19:00:00Z",
-        ),
-        (
-            "every: month,",
-            r#"{"d":"1990-01-20"}"#,
-            "2026-04-20T09:00:00Z",
-        ),
+        ("every: year,", r#"{"d":"1990-03-02"}"#, "2027-03-02T09:00:00Z"),
+        ("every: year,", r#"{"zone":"Pacific/Honolulu"}"#, "2027-03-01T19:00:00Z"),
+        ("every: month,", r#"{"d":"1990-01-20"}"#, "2026-04-20T09:00:00Z"),
         ("", r#"{"zone":"Pacific/Honolulu"}"#, "never"),
         ("", r#"{"d":"2026-03-02"}"#, "2026-03-02T09:00:00Z"),
     ] {
@@ -335,9 +257,7 @@ fn a_new_zone_moves_a_date_but_never_loses_it() {
         record.set(edit, "2026-03-01T07:00:00Z");
         let merged = std::mem::take(&mut record.dates);
         let now = time("2026-03-01T07:30:00Z");
-        record
-            .rules
-            .merge(&record.customer, &mut record.dates, &merged, now);
+        record.rules.merge(&record.customer, &mut record.dates, &merged, now);
         assert_eq!(record.next(), format!("2026-03-01T{today}:00:00Z"));
         record.fire();
         assert_eq!(record.next(), format!("2027-03-01T{next_year}:00:00Z"));
@@ -347,9 +267,7 @@ fn a_new_zone_moves_a_date_but_never_loses_it() {
 #[test]
 fn editing_a_list_of_rules_neither_loses_nor_repeats_a_reminder() {
     let rules = |days: &[u8], at: &str| {
-        let keys = days
-            .iter()
-            .map(|days| format!("offset: -{days}d, at: '{at}'"));
+        let keys = days.iter().map(|days| format!("offset: -{days}d, at: '{at}'"));
         Vec::from_iter(keys).join(" }, { date: customer.d, per_day: 9, ")
     };
     for (days, at, expected) in [
@@ -408,9 +326,7 @@ fn during_a_rollout_each_customer_follows_their_own_version() {
     let mut in_share = 0;
     for number in 0..40 {
         record.customer.key = Identifier::new("id", &number.to_string()).expect("an identifier");
-        record
-            .rules
-            .catch_up(&record.customer, &mut record.dates, 1);
+        record.rules.catch_up(&record.customer, &mut record.dates, 1);
         let is_live = is_in_share("default", "j", 2, &record.customer.key, 50);
         let hour = if is_live { "18" } else { "09" };
         assert_eq!(record.next(), format!("2026-03-01T{hour}:00:00Z"));
@@ -462,18 +378,9 @@ fn mistakes_are_errors() {
     for (rule, expected) in [
         ("date: signal.data.d", "must read the customer's fields"),
         ("date: 2026-12-24", "must read the customer's fields"),
-        (
-            "date: 'has(customer.d) ? customer.d : now'",
-            "must read the customer's fields",
-        ),
-        (
-            "date: 'in_audience(a) ? customer.d : null'",
-            "must read the customer's fields",
-        ),
-        (
-            "on: a.b",
-            "`every` applies only to an entry rule with `date`",
-        ),
+        ("date: 'has(customer.d) ? customer.d : now'", "must read the customer's fields"),
+        ("date: 'in_audience(a) ? customer.d : null'", "must read the customer's fields"),
+        ("on: a.b", "`every` applies only to an entry rule with `date`"),
     ] {
         let found = problems(&text(YEARLY).replace("date: customer.d", rule));
         assert!(found.contains(expected), "{rule}: {found}");
@@ -506,10 +413,7 @@ fn a_cap_keeps_its_count_when_other_rules_come_and_go() {
             for days in &edits {
                 world.simulation.publish(compile(&version(days)));
             }
-            world.step(
-                "3h",
-                &format!(r#"a.set of=bo attributes={{"d":"2026-{date}T12:00:00Z"}}"#),
-            );
+            world.step("3h", &format!(r#"a.set of=bo attributes={{"d":"2026-{date}T12:00:00Z"}}"#));
             world.step("5h", "wait");
             let runs = world.simulation.executions().count();
             assert_eq!(runs, 1 + usize::from(enters), "{cap}: {edits:?} {date}");

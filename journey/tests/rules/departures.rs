@@ -23,13 +23,9 @@ stages:
 const LATE_UPGRADE: &str = r#"a.set attributes={"plan":"pro"} at=-26h"#;
 
 fn define(world: &mut World, plan: &str) {
-    let audience = Audience::parse(&format!(
-        "{{ audience: free, when: customer.plan == '{plan}' }}"
-    ));
-    world
-        .simulation
-        .put_audience(Arc::new(audience.expect("an audience")))
-        .expect("room");
+    let audience =
+        Audience::parse(&format!("{{ audience: free, when: customer.plan == '{plan}' }}"));
+    world.simulation.put_audience(Arc::new(audience.expect("an audience"))).expect("room");
 }
 
 /// A customer on a plan, whose run starts on day 3.
@@ -46,11 +42,7 @@ fn invited(journey: &str, plan: &str) -> World {
 fn result<'a>(world: &'a mut World, when: &str) -> (Status, Option<&'a str>, usize) {
     world.step(when, "wait");
     let run = world.execution();
-    (
-        run.status,
-        run.outcome.as_deref(),
-        world.simulation.actions().len(),
-    )
+    (run.status, run.outcome.as_deref(), world.simulation.actions().len())
 }
 
 const RUNNING: (Status, Option<&str>, usize) = (Status::Active, None, 0);
@@ -71,10 +63,7 @@ fn late_and_imported_data_exits_after_settle_without_actions() {
 
 #[test]
 fn a_run_continues_unless_its_customer_has_left_and_the_rule_holds() {
-    let conditional = OFFER.replace(
-        "leaves: free",
-        "leaves: free, when: customer.plan == 'gold'",
-    );
+    let conditional = OFFER.replace("leaves: free", "leaves: free, when: customer.plan == 'gold'");
     for (journey, plan, next) in [
         (OFFER, "free", r#"a.set attributes={"plan":"free"}"#),
         (OFFER, "free", r#"a.set attributes={"plan":"free"} at=-25h"#),
@@ -159,21 +148,13 @@ fn a_customer_who_joined_and_left_before_the_upgrade_exits_at_the_next_move() {
     let offer = OFFER.replace("1d", "9d");
     let joining = offer.replace("on: a.start", "joins: free, per_day: 9");
     let mixed = offer.replace("on: a.start", "on: a.start }, { joins: free, per_day: 9");
-    let conditional = joining.replace(
-        "leaves: free",
-        "leaves: free, when: customer.plan != 'staff'",
-    );
+    let conditional =
+        joining.replace("leaves: free", "leaves: free, when: customer.plan != 'staff'");
     let members = offer.replace("on: a.start", "on: a.set, when: in_audience('free')");
     for (journey, plan, then, next, expected) in [
         (&mixed, "free", LATE_UPGRADE, "a.asked", Status::Exited),
         (&mixed, "team", "a.start", "a.asked", Status::Completed),
-        (
-            &conditional,
-            "free",
-            LATE_UPGRADE,
-            "a.asked",
-            Status::Exited,
-        ),
+        (&conditional, "free", LATE_UPGRADE, "a.asked", Status::Exited),
         (&members, "free", LATE_UPGRADE, "a.asked", Status::Exited),
         (&joining, "free", LATE_UPGRADE, "a.asked", Status::Exited),
         (&joining, "free", LATE_UPGRADE, "a.viewed", Status::Active),
@@ -181,31 +162,19 @@ fn a_customer_who_joined_and_left_before_the_upgrade_exits_at_the_next_move() {
         (&offer, "team", "a.start", "a.asked", Status::Completed),
     ] {
         let mut world = World::new(&[journey]);
-        world
-            .simulation
-            .put_audience(free(Rules::Earlier))
-            .expect("room");
+        world.simulation.put_audience(free(Rules::Earlier)).expect("room");
         world.step("0s", &format!(r#"a.set attributes={{"plan":"{plan}"}}"#));
         world.step("3d", then);
         assert_eq!(result(&mut world, "4d"), RUNNING);
 
-        let saved = Saved {
-            audience: free(Rules::Current),
-            revision: 2,
-            at: at("0s"),
-            is_heard: true,
-        };
+        let saved =
+            Saved { audience: free(Rules::Current), revision: 2, at: at("0s"), is_heard: true };
         let audiences = Audiences::new(vec![saved], DateEntries::new(Vec::new()), None);
         let catalog = Upgraded(compile(journey), audiences.upgraded(3, at("4d")));
         let customer = Arc::new(world.simulation.customer(&key()).expect("a record").clone());
         let (next, moment) = (signal(next, "next", at("5d")), Moment::now(at("5d")));
         let mut fill = catalog.1.fill(&customer);
-        for notice in world
-            .simulation
-            .notices()
-            .iter()
-            .filter(|notice| !notice.parts.is_empty())
-        {
+        for notice in world.simulation.notices().iter().filter(|notice| !notice.parts.is_empty()) {
             fill.add(&notice.signal.kind, notice.at, None);
         }
         for is_swept in [false, true] {
@@ -222,10 +191,7 @@ fn a_customer_who_joined_and_left_before_the_upgrade_exits_at_the_next_move() {
                 moment,
                 is_swept: &|| is_swept,
                 activity: Some(&customer.activity),
-                fetched: &Fetched {
-                    fill: Some(fill.clone()),
-                    ..Fetched::default()
-                },
+                fetched: &Fetched { fill: Some(fill.clone()), ..Fetched::default() },
             };
             let Ok(Prepared::Ask(turn)) =
                 turn::prepare(&context, Input::Signal(Delivery::of(&next)))
@@ -240,11 +206,7 @@ fn a_customer_who_joined_and_left_before_the_upgrade_exits_at_the_next_move() {
                 input,
                 moment,
             );
-            assert_eq!(
-                decided.expect("a decision").1.status,
-                expected,
-                "{plan} {then}"
-            );
+            assert_eq!(decided.expect("a decision").1.status, expected, "{plan} {then}");
         }
     }
 }

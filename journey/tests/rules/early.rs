@@ -27,10 +27,7 @@ fn an_attribute_is_remembered_whichever_journeys_there_are() {
         let mut world = World::new(journeys);
         world.step("0s", r#"a.joined attributes={"level":"gold"}"#);
         let (answer, _) = world.step("1h", "a.booked");
-        assert!(
-            answer.contains("via one") || answer.contains("started gold"),
-            "{answer}"
-        );
+        assert!(answer.contains("via one") || answer.contains("started gold"), "{answer}");
     }
 }
 
@@ -41,12 +38,7 @@ fn a_fact_shortly_before_the_entry_counts_where_the_journey_looks_back() {
         (PARCEL.to_owned(), "1m", "5m", "started sent"),
         (PARCEL.to_owned(), "1m", "11m", "started sent"),
         (PARCEL.to_owned(), "1m", "12m", "started packed"),
-        (
-            PARCEL.replace("lookback: 10m\n", ""),
-            "1m",
-            "2m",
-            "started packed",
-        ),
+        (PARCEL.replace("lookback: 10m\n", ""), "1m", "2m", "started packed"),
         (PARCEL.replace("10m", "0s"), "1m", "2m", "started packed"),
         (PARCEL.replace("10m", "24h"), "1m", "24h", "started sent"),
     ];
@@ -54,10 +46,7 @@ fn a_fact_shortly_before_the_entry_counts_where_the_journey_looks_back() {
         let mut world = World::new(&[&journey]);
         assert_eq!(world.step(money, BOOKED).0, "no_match");
         let (answer, _) = world.step(order, "Shop.Parcel.ordered");
-        assert!(
-            answer.starts_with(expected),
-            "{money} {order}: {answer}\n{journey}"
-        );
+        assert!(answer.starts_with(expected), "{money} {order}: {answer}\n{journey}");
     }
 }
 
@@ -65,29 +54,14 @@ fn a_fact_shortly_before_the_entry_counts_where_the_journey_looks_back() {
 fn an_early_fact_counts_for_only_one_run() {
     let mut world = World::new(&[PARCEL]);
     world.step("0s", BOOKED);
-    assert!(
-        world
-            .step("0s", "Shop.Parcel.ordered")
-            .0
-            .starts_with("started sent")
-    );
+    assert!(world.step("0s", "Shop.Parcel.ordered").0.starts_with("started sent"));
     // Facts that arrived during the previous run do not count either.
     assert_eq!(world.step("0s", "Shop.Parcel.ordered").0, "started packed");
-    assert!(
-        world
-            .step("1m", BOOKED)
-            .0
-            .starts_with("moved packed -> sent")
-    );
+    assert!(world.step("1m", BOOKED).0.starts_with("moved packed -> sent"));
     assert_eq!(world.step("2m", "Shop.Parcel.ordered").0, "started packed");
     world.step("3m", "stop");
     world.step("3m", BOOKED);
-    assert!(
-        world
-            .step("3m", "Shop.Parcel.ordered")
-            .0
-            .starts_with("started sent")
-    );
+    assert!(world.step("3m", "Shop.Parcel.ordered").0.starts_with("started sent"));
 }
 
 #[test]
@@ -98,20 +72,10 @@ fn an_early_fact_counts_only_for_its_own_instance() {
     world.step("0s", &money(r#","order":"o-1""#));
     let order = |order: &str| format!(r#"Shop.Parcel.ordered {{"order":"{order}"}}"#);
     assert_eq!(world.step("1m", &order("o-2")).0, "started packed");
-    assert!(
-        world
-            .step("1m", &order("o-1"))
-            .0
-            .starts_with("started sent")
-    );
+    assert!(world.step("1m", &order("o-1")).0.starts_with("started sent"));
     // A fact without an instance applies to all instances.
     world.step("2m", &money(""));
-    assert!(
-        world
-            .step("3m", &order("o-3"))
-            .0
-            .starts_with("started sent")
-    );
+    assert!(world.step("3m", &order("o-3")).0.starts_with("started sent"));
 }
 
 #[test]
@@ -120,12 +84,7 @@ fn the_newest_early_fact_wins_and_keeps_its_event_time() {
     let mut world = World::new(&[PARCEL]);
     world.step("0s", BOOKED);
     world.step("5m", &format!("{asked} at=-6m"));
-    assert!(
-        world
-            .step("6m", "Shop.Parcel.ordered")
-            .0
-            .starts_with("started sent")
-    );
+    assert!(world.step("6m", "Shop.Parcel.ordered").0.starts_with("started sent"));
 
     // A value newer than the early fact replaces it, even if it predates the start.
     let mut world = World::new(&[PARCEL]);
@@ -155,10 +114,7 @@ fn why_names_a_fact_that_came_too_early() {
         world.step("1h", "Shop.Parcel.ordered");
         let state = world.execution().clone();
         let compiled = crate::helper::compile(journey);
-        let customer = world
-            .simulation
-            .customer(&state.customer)
-            .expect("a customer");
+        let customer = world.simulation.customer(&state.customer).expect("a customer");
         let before = [signal(money, "m", at("30m"))];
         let explained = why_after(&compiled, &state, customer, at("2h"), &before);
         let is_early = explained.ways[0].too_early == ["Bank.Transfer.state"];
@@ -192,11 +148,7 @@ fn a_journey_looks_back_a_day_at_most() {
     ] {
         let journey = PARCEL.replace("10m", text);
         let problems = Journey::compile(&journey, &Known::default()).expect_err(text);
-        assert!(
-            problems[0].message.contains(message),
-            "{text}: {}",
-            problems[0]
-        );
+        assert!(problems[0].message.contains(message), "{text}: {}", problems[0]);
         assert_eq!(problems[0].line, 3, "{text}");
     }
 }

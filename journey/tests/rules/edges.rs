@@ -24,11 +24,7 @@ fn a_timer_event_does_not_affect_other_timers() {
             number: state.next,
             at: at("1d"),
             occurred: at("1d"),
-            what: EventKind::TimerFired {
-                visit,
-                place,
-                round,
-            },
+            what: EventKind::TimerFired { visit, place, round },
         };
         evolve(&mut state, &event);
         assert_eq!(state.timers.len(), 1, "{event:?}");
@@ -41,12 +37,7 @@ fn an_override_is_followed_by_automatic_moves() {
     let steps = [
         ("0s", "a.start", "started one", "*"),
         ("1m", r#"Crm.Deal.updated {"Won":true}"#, "moved", "*"),
-        (
-            "2m",
-            "override one",
-            "",
-            "two>one 3 (override ann) | one>two 4 (condition one/0)",
-        ),
+        ("2m", "override one", "", "two>one 3 (override ann) | one>two 4 (condition one/0)"),
     ];
     check(&journey, &steps);
 }
@@ -62,10 +53,7 @@ fn every_character_of_an_outcome_is_validated() {
     }
     let longest = "a".repeat(32);
     let (answer, events) = world.step("1m", &format!("stop {longest}"));
-    assert_eq!(
-        (answer.as_str(), events),
-        ("", format!("stopped one {longest} by ann"))
-    );
+    assert_eq!((answer.as_str(), events), ("", format!("stopped one {longest} by ann")));
 }
 
 #[test]
@@ -73,10 +61,7 @@ fn the_error_for_an_unknown_stage_lists_twenty_stages() {
     for (count, more) in [(19, false), (20, false), (21, true)] {
         let stages: String = (0..count - 1)
             .map(|n| {
-                format!(
-                    "  - stage: s{n}\n    transitions: [{{ to: s{}, on: a.go }}]\n",
-                    n + 1
-                )
+                format!("  - stage: s{n}\n    transitions: [{{ to: s{}, on: a.go }}]\n", n + 1)
             })
             .collect();
         let last = format!("  - stage: s{}\n    end: done\n", count - 1);
@@ -93,25 +78,18 @@ fn the_error_for_an_unknown_stage_lists_twenty_stages() {
 fn facts_may_reach_their_individual_and_total_size_limits() {
     let names: Vec<String> = (0..20).map(|n| format!("Crm.Deal.f{n} == 1")).collect();
     let condition = names.join(" || ");
-    let journey = stage(&format!(
-        "    transitions: [{{ to: end, when: '{condition}' }}]"
-    ));
+    let journey = stage(&format!("    transitions: [{{ to: end, when: '{condition}' }}]"));
     let mut world = World::new(&[&journey]);
     world.step("0s", "a.start");
     let send = |world: &mut World, name: &str, letters: usize| {
         let text = "x".repeat(letters);
-        world
-            .step("1m", &format!(r#"{DEAL} {{"{name}":"{text}"}}"#))
-            .0
+        world.step("1m", &format!(r#"{DEAL} {{"{name}":"{text}"}}"#)).0
     };
     // Measure a value's fixed overhead.
     assert_eq!(send(&mut world, "f0", 1), "recorded");
     let own = world.execution().facts["Crm.Deal.f0"].value.size() - 1;
     assert_eq!(send(&mut world, "f0", limits::FACT_BYTES - own), "recorded");
-    assert_eq!(
-        send(&mut world, "f0", limits::FACT_BYTES - own + 1),
-        "unmatched"
-    );
+    assert_eq!(send(&mut world, "f0", limits::FACT_BYTES - own + 1), "unmatched");
     let mut next = 1;
     while limits::STATE_BYTES - world.execution().size() > limits::FACT_BYTES {
         assert_eq!(send(&mut world, &format!("f{next}"), 3_900), "recorded");
@@ -156,10 +134,7 @@ fn actions_may_be_as_large_as_their_limits() {
     world.step("1m", "done w");
     let largest = limits::ACTION_BYTES - own;
     let events = more(&mut world, largest + 1);
-    assert!(
-        events.contains("its body has 65537 bytes: expected at most 65536"),
-        "{events}"
-    );
+    assert!(events.contains("its body has 65537 bytes: expected at most 65536"), "{events}");
     assert!(world.execution().owed.is_empty());
     world.step("1m", "clear");
     for n in 1..=limits::OWED_BYTES / limits::ACTION_BYTES {
@@ -207,24 +182,14 @@ fn a_delay_at_a_field_is_armed_again_only_when_its_time_changes() {
             "recorded",
             r#"fact Crm.Deal.Due="2026-01-09T08:00:00Z" | arm one/1 3d"#,
         ),
-        (
-            "2h",
-            r#"Crm.Deal.updated {"Won":false}"#,
-            "recorded",
-            "fact Crm.Deal.Won=false",
-        ),
+        ("2h", r#"Crm.Deal.updated {"Won":false}"#, "recorded", "fact Crm.Deal.Won=false"),
         (
             "3h",
             r#"Crm.Deal.updated {"Due":"2026-01-10T08:00:00Z"}"#,
             "recorded",
             r#"fact Crm.Deal.Due="2026-01-10T08:00:00Z" | arm one/1 4d #2"#,
         ),
-        (
-            "4d",
-            "wait",
-            "",
-            "fire one/1 | one>end 2 (timer one/1) | completed end done",
-        ),
+        ("4d", "wait", "", "fire one/1 | one>end 2 (timer one/1) | completed end done"),
     ];
     check(&journey, &steps);
 }
@@ -246,10 +211,7 @@ fn a_field_deadline_fires_once_even_if_data_changes_at_that_instant() {
     let mut world = World::new(&[&journey]);
     world.step("0s", "a.start");
     let (_, events) = world.step("1h", r#"Crm.Deal.updated {"Due":"2026-01-07T08:00:00Z"}"#);
-    assert!(
-        events.ends_with("arm deadline/0 2d") || events.contains("arm "),
-        "{events}"
-    );
+    assert!(events.ends_with("arm deadline/0 2d") || events.contains("arm "), "{events}");
     assert_eq!(world.execution().timers.len(), 1);
     let (_, events) = world.step("2d", r#"Crm.Deal.updated {"Won":false}"#);
     assert_eq!(events.matches("fire ").count(), 1, "{events}");
@@ -286,9 +248,7 @@ fn signals_wait_up_to_their_limit_of_bytes() {
     let mut ids = 'a'..;
     let mut send = |world: &mut World, letters: usize| {
         let (text, id) = ("x".repeat(letters), ids.next().expect("a letter"));
-        world
-            .step("2m", &format!(r#"b.long {{"t":"{text}"}} id={id}"#))
-            .1
+        world.step("2m", &format!(r#"b.long {{"t":"{text}"}} id={id}"#)).1
     };
     assert_eq!(send(&mut world, 100_000), "queue b.long");
     let own = world.execution().waiting[0].size() - 100_000;
@@ -325,18 +285,11 @@ fn a_completed_sequence_is_reevaluated_on_its_last_signal_type() {
     let mut world = check(&journey, &steps);
     let ways = world.why("4m").ways;
     assert!(
-        ways[0]
-            .text
-            .starts_with("to `end`: waits for a signal `a.q`, when"),
+        ways[0].text.starts_with("to `end`: waits for a signal `a.q`, when"),
         "{}",
         ways[0].text
     );
-    assert!(
-        world
-            .step("5m", r#"a.q {"won":true}"#)
-            .0
-            .starts_with("moved one -> end")
-    );
+    assert!(world.step("5m", r#"a.q {"won":true}"#).0.starts_with("moved one -> end"));
 }
 
 #[test]
@@ -406,10 +359,8 @@ fn conditions_are_evaluated_after_the_last_queued_input() {
 
 #[test]
 fn after_a_move_by_time_conditions_are_tried() {
-    let journey = stage("    transitions: [{ to: two, after: 1d }]").replace(
-        "on: a.back",
-        "on: a.back }, { to: end, when: 'Crm.Deal.Won == true'",
-    );
+    let journey = stage("    transitions: [{ to: two, after: 1d }]")
+        .replace("on: a.back", "on: a.back }, { to: end, when: 'Crm.Deal.Won == true'");
     let steps = [
         ("0s", "a.start", "started one", "*"),
         ("1h", r#"Crm.Deal.updated {"Won":true}"#, "recorded", "*"),

@@ -62,10 +62,7 @@ fn a_default_needs_its_feature_and_unknown_filters_are_refused() {
     };
     assert!(needs(r#"{{ customer.name | default: "there" }}"#));
     assert!(!needs("{{ customer.name }}"));
-    for text in [
-        "{{ customer.name | fallback: 1 }}",
-        "{{ customer.name | default: }}",
-    ] {
+    for text in ["{{ customer.name | fallback: 1 }}", "{{ customer.name | default: }}"] {
         let problems = compile(text).map(drop).expect_err(text);
         assert!(problems[0].message.contains("default"), "{problems:?}");
     }
@@ -113,23 +110,11 @@ fn a_signal_about_an_email_moves_only_the_instance_that_sent_it() {
     let other = reader("other", "");
     let all = ["order/a/1", "order/b/1", "other//1"];
     for (signal, expected) in [
-        (
-            r#"email.opened {"journey":"order","instance":"b","run":1}"#,
-            &all[1..],
-        ),
-        (
-            r#"email.opened {"journey":"order","instance":"gone","run":1}"#,
-            &all[2..],
-        ),
-        (
-            r#"email.opened {"journey":"other","instance":null,"run":1}"#,
-            &all[..],
-        ),
+        (r#"email.opened {"journey":"order","instance":"b","run":1}"#, &all[1..]),
+        (r#"email.opened {"journey":"order","instance":"gone","run":1}"#, &all[2..]),
+        (r#"email.opened {"journey":"other","instance":null,"run":1}"#, &all[..]),
         (r#"email.opened {"journey":"order"}"#, &all[..]),
-        (
-            r#"email.unsubscribed {"journey":"order","instance":"b"}"#,
-            &all[..],
-        ),
+        (r#"email.unsubscribed {"journey":"order","instance":"b"}"#, &all[..]),
     ] {
         let steps = [
             ("0s", r#"a.start {"order":"a"}"#, "started", "*"),
@@ -158,33 +143,16 @@ fn of_concurrent_runs_only_the_sender_moves() {
 #[test]
 fn a_link_that_is_joined_with_plus_gets_a_warning() {
     for (html, warns) in [
-        (
-            r#"<a href="{{ 'https://a.test/?q=' + customer.v }}">"#,
-            true,
-        ),
-        (
-            r#"<img src="{{ customer.site + customer.v | strip }}">"#,
-            true,
-        ),
-        (
-            "{% assign u = customer.site + '?q=' + string(customer.v) %}{{ u }}",
-            true,
-        ),
+        (r#"<a href="{{ 'https://a.test/?q=' + customer.v }}">"#, true),
+        (r#"<img src="{{ customer.site + customer.v | strip }}">"#, true),
+        ("{% assign u = customer.site + '?q=' + string(customer.v) %}{{ u }}", true),
         ("{{ true ? 'tel:' + customer.v : '' }}", true),
-        (
-            r#"<a href="{{ 'https://a.test/?q=' | append: customer.v }}">"#,
-            false,
-        ),
+        (r#"<a href="{{ 'https://a.test/?q=' | append: customer.v }}">"#, false),
         (r#"<a href="{{ customer.site + '?q=1' }}">"#, false),
-        (
-            r#"<a href="https://a.test/?q={{ customer.a + customer.b }}">"#,
-            false,
-        ),
+        (r#"<a href="https://a.test/?q={{ customer.a + customer.b }}">"#, false),
         ("{{ 'See https://a.test/ soon, ' + customer.name }}", false),
     ] {
-        let text = journey(&format!(
-            "subject: Hi\n          html: |-\n            {html}"
-        ));
+        let text = journey(&format!("subject: Hi\n          html: |-\n            {html}"));
         let warnings = Journey::compile(&text, &Known::default()).unwrap().warnings;
         let found = warnings.iter().any(|w| w.message.contains("with `+`"));
         assert_eq!(found, warns, "{html}");

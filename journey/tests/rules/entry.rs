@@ -70,12 +70,7 @@ fn an_active_execution_gets_the_signal_and_no_entry_rule_is_tried() {
         &journey(""),
         &[
             ("0s", r#"a.start {"kind":"x"}"#, "started one", "*"),
-            (
-                "1m",
-                r#"a.start {"kind":"x"}"#,
-                "moved one -> one",
-                "one>one 2 (signal one/0)",
-            ),
+            ("1m", r#"a.start {"kind":"x"}"#, "moved one -> one", "one>one 2 (signal one/0)"),
         ],
     );
 }
@@ -83,37 +78,18 @@ fn an_active_execution_gets_the_signal_and_no_entry_rule_is_tried() {
 #[test]
 fn re_entry() {
     let up = ("1h", "a.up", "moved one -> two", "*");
-    let start = (
-        "0s",
-        r#"a.start {"kind":"x"}"#,
-        "started one",
-        "start one 1",
-    );
+    let start = ("0s", r#"a.start {"kind":"x"}"#, "started one", "start one 1");
     // By default, a customer can re-enter as soon as the previous run has ended.
     check(
         &journey(""),
-        &[
-            start,
-            up,
-            (
-                "2h",
-                r#"a.start {"kind":"x"}"#,
-                "started one",
-                "start one 2",
-            ),
-        ],
+        &[start, up, ("2h", r#"a.start {"kind":"x"}"#, "started one", "start one 2")],
     );
     check(
         &journey("reentry: { mode: never }"),
         &[
             start,
             up,
-            (
-                "2h",
-                r#"a.start {"kind":"x"}"#,
-                "refused: re-entry: run 1 was the only one",
-                "",
-            ),
+            ("2h", r#"a.start {"kind":"x"}"#, "refused: re-entry: run 1 was the only one", ""),
             ("3h", "a.up", "ended", ""),
         ],
     );
@@ -123,12 +99,7 @@ fn re_entry() {
             start,
             up,
             ("2h", r#"a.start {"kind":"x"}"#, "refused: re-entry", ""),
-            (
-                "25h",
-                r#"a.start {"kind":"x"}"#,
-                "started one",
-                "start one 2",
-            ),
+            ("25h", r#"a.start {"kind":"x"}"#, "started one", "start one 2"),
         ],
     );
     // With concurrent re-entry, active runs get the signal and entry rules apply too.
@@ -143,12 +114,7 @@ fn re_entry() {
                 "one>one 2 (signal one/0) | start one 2",
             ),
             ("2m", "a.up", "moved one -> two & moved one -> two", "*"),
-            (
-                "3m",
-                r#"a.start {"kind":"x"}"#,
-                "started one",
-                "start one 3",
-            ),
+            ("3m", r#"a.start {"kind":"x"}"#, "started one", "start one 3"),
         ],
     );
 }
@@ -158,18 +124,8 @@ fn an_instance_key_tells_instances_apart() {
     check(
         &journey("instance_key: signal.data.loan"),
         &[
-            (
-                "0s",
-                r#"a.start {"kind":"x","loan":"l1"}"#,
-                "started one",
-                "start one 1",
-            ),
-            (
-                "1m",
-                r#"a.start {"kind":"x","loan":"l2"}"#,
-                "started one",
-                "start one 1",
-            ),
+            ("0s", r#"a.start {"kind":"x","loan":"l1"}"#, "started one", "start one 1"),
+            ("1m", r#"a.start {"kind":"x","loan":"l2"}"#, "started one", "start one 1"),
             // A signal with an instance key reaches only that instance.
             (
                 "2m",
@@ -180,12 +136,7 @@ fn an_instance_key_tells_instances_apart() {
             // A signal without one reaches all the customer's active instances.
             ("3m", "a.up", "moved one -> two & moved one -> two", "*"),
             ("4m", r#"a.up {"loan":"l1"}"#, "ended", ""),
-            (
-                "5m",
-                r#"a.start {"kind":"x","loan":"l1"}"#,
-                "started one",
-                "start one 2",
-            ),
+            ("5m", r#"a.start {"kind":"x","loan":"l1"}"#, "started one", "start one 2"),
             ("6m", r#"a.up {"loan":7.5}"#, "refused: instance_key", ""),
         ],
     );
@@ -193,9 +144,8 @@ fn an_instance_key_tells_instances_apart() {
 
 #[test]
 fn a_customer_has_a_limit_of_active_executions() {
-    let journeys: Vec<String> = (0..101)
-        .map(|n| journey("").replace("journey: j", &format!("journey: j{n:03}")))
-        .collect();
+    let journeys: Vec<String> =
+        (0..101).map(|n| journey("").replace("journey: j", &format!("journey: j{n:03}"))).collect();
     let texts: Vec<&str> = journeys.iter().map(String::as_str).collect();
     let mut world = check_all(&texts, &[]);
     let (answer, _) = world.step("1m", r#"a.start {"kind":"x"}"#);
@@ -221,10 +171,7 @@ stages:
 "#;
     let cases = [
         // The entry signal cannot also trigger an exit.
-        (
-            "open",
-            "start one 1 | fact A.Deal.state=\"open\" | do one/enter/0",
-        ),
+        ("open", "start one 1 | fact A.Deal.state=\"open\" | do one/enter/0"),
         (
             "void",
             "start one 1 | fact A.Deal.state=\"void\" | do one/enter/0 | do one/leave/0 | exited one void",

@@ -86,10 +86,7 @@ fn mistakes_are_errors() {
         ("stage: registerd", "there is no stage `registerd`"),
         ("from: tomorrow", "`tomorrow` is not a date or time"),
         ("until: 2026-02-30", "`2026-02-30` is not a date or time"),
-        (
-            "from: 2026-03-02, until: 2026-03-01",
-            "can never admit anyone",
-        ),
+        ("from: 2026-03-02, until: 2026-03-01", "can never admit anyone"),
         ("at_most: 0", "a whole number from 1"),
         ("at_most: 100001", "a cap of at most 100000"),
     ] {
@@ -107,31 +104,18 @@ fn the_graph_and_the_publishing_preview_show_the_options() {
     let rule = "{ on: a.join, stage: registered, until: 2026-03-01, at_most: 500 }";
     let capped = compile(&journey(rule));
     let graph = mermaid(&capped);
-    let edge = graph
-        .lines()
-        .find(|line| line.contains("a.join, until 2026-03-01, at most 500"));
+    let edge = graph.lines().find(|line| line.contains("a.join, until 2026-03-01, at most 500"));
     assert!(edge.is_some_and(|edge| edge.contains("s1")), "{graph}");
 
     let described = |old, new| {
         let found = changes(Some(old), new).journey.into_iter();
-        found
-            .map(|change| change.text)
-            .collect::<Vec<_>>()
-            .join("\n")
+        found.map(|change| change.text).collect::<Vec<_>>().join("\n")
     };
     let added = described(&plain, &capped);
-    for part in [
-        "starting in `registered`",
-        "until 2026-03-01",
-        "at most 500",
-        "do not count",
-    ] {
+    for part in ["starting in `registered`", "until 2026-03-01", "at most 500", "do not count"] {
         assert!(added.contains(part), "{added}");
     }
     let larger = compile(&journey(&rule.replace("500", "600")));
     let raised = described(&capped, &larger);
-    assert!(
-        raised.contains("at most 600") && !raised.contains("do not count"),
-        "{raised}"
-    );
+    assert!(raised.contains("at most 600") && !raised.contains("do not count"), "{raised}");
 }

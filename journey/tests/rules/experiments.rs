@@ -29,19 +29,9 @@ stages:
 fn counts(groups: &[(u64, u64)]) -> SplitTally {
     let named = NAMES.iter().zip(groups);
     let groups = named.map(|(name, &(customers, goals))| {
-        (
-            name.to_string(),
-            GroupTally {
-                customers,
-                goals,
-                targeted: customers,
-            },
-        )
+        (name.to_string(), GroupTally { customers, goals, targeted: customers })
     });
-    SplitTally {
-        groups: groups.collect(),
-        merges_across: 0,
-    }
+    SplitTally { groups: groups.collect(), merges_across: 0 }
 }
 
 fn report(journey: &Compiled, groups: &[(u64, u64)]) -> Period {
@@ -71,11 +61,7 @@ fn a_winner_needs_a_clear_lead_and_100_customers_in_both_groups() {
         (&three, &[(900, 300), (900, 90), (900, 305)], None),
         (&three, &[(900, 300), (900, 90), (900, 80)], Some("a")),
     ] {
-        assert_eq!(
-            report(journey, groups).winner.as_deref(),
-            winner,
-            "{groups:?}"
-        );
+        assert_eq!(report(journey, groups).winner.as_deref(), winner, "{groups:?}");
     }
 }
 
@@ -96,9 +82,7 @@ fn changed_shares_start_a_new_period() {
         "s",
         versions.map(|(version, journey)| (version, &**journey, counts(&[(10, 1), (10, 2)]))),
     );
-    let summary = found
-        .iter()
-        .map(|p| (p.versions.clone(), p.groups[1].counts.goals));
+    let summary = found.iter().map(|p| (p.versions.clone(), p.groups[1].counts.goals));
     assert_eq!(summary.collect::<Vec<_>>(), [(vec![1, 2], 4), (vec![3], 2)]);
 }
 
@@ -160,10 +144,7 @@ fn the_interval_of_a_metric_follows_the_formula() {
     let small = sample(99, 90, 100.0).difference(&control, 1);
     assert!(small.is_some_and(|d| d.low > 0.0 && !d.significant));
     assert_eq!(sample(1, 1, 5.0).difference(&control, 1), None);
-    assert_eq!(
-        sample(200, 0, 0.0).difference(&sample(200, 0, 0.0), 1),
-        None
-    );
+    assert_eq!(sample(200, 0, 0.0).difference(&sample(200, 0, 0.0), 1), None);
 }
 
 #[test]

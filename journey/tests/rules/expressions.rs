@@ -83,10 +83,7 @@ fn patterns_have_the_meaning_of_re2() {
 #[test]
 fn a_refused_pattern_comes_with_the_reason() {
     for (pattern, reason) in [
-        (
-            r"(\w",
-            "`(\\w` is not a valid regular expression: unclosed group",
-        ),
+        (r"(\w", "`(\\w` is not a valid regular expression: unclosed group"),
         (r"[\b]", "is not a valid regular expression"),
         (r"\p{L}{2,400}", "is too large"),
     ] {

@@ -46,16 +46,10 @@ fn a_retried_action_is_pending_again_and_its_result_causes_a_move() {
 
     let (answer, events) = world.step("2m", "again score");
     assert_eq!(answer, "");
-    assert_eq!(
-        events,
-        r#"retried 1 by ann | fact action.score.status="pending""#
-    );
+    assert_eq!(events, r#"retried 1 by ann | fact action.score.status="pending""#);
     let state = world.execution();
     assert!(state.failed.is_empty());
-    assert!(
-        state.incident.is_some(),
-        "tried again is not yet done: the incident stays"
-    );
+    assert!(state.incident.is_some(), "tried again is not yet done: the incident stays");
     let again = &state.owed[0];
     assert_eq!(
         (again.number, again.key, again.attempts, again.before),
@@ -70,11 +64,7 @@ fn a_retried_action_is_pending_again_and_its_result_causes_a_move() {
         events,
         r#"done 200 | fact action.score.status="done" | one>two 2 (condition one/0) | completed two done"#
     );
-    assert_eq!(
-        world.execution().incident,
-        None,
-        "every failed action is settled"
-    );
+    assert_eq!(world.execution().incident, None, "every failed action is settled");
 }
 
 #[test]
@@ -82,16 +72,8 @@ fn a_new_key_is_the_number_of_the_retry_and_stays_for_its_attempts() {
     let mut world = failed_once();
     let next = world.execution().next;
     let (_, events) = world.step("2m", "again+ score");
-    assert!(
-        events.starts_with("retried 1 with a new key by ann"),
-        "{events}"
-    );
-    let key = |world: &World| {
-        (
-            world.execution().owed[0].number,
-            world.execution().owed[0].key,
-        )
-    };
+    assert!(events.starts_with("retried 1 with a new key by ann"), "{events}");
+    let key = |world: &World| (world.execution().owed[0].number, world.execution().owed[0].key);
     assert_eq!(key(&world), (1, next));
     world.step("3m", "retry score");
     assert_eq!(key(&world), (1, next));
@@ -111,18 +93,8 @@ fn skipping_the_last_failed_action_resolves_the_incident() {
             ("0s", "a.start", "started one", "*"),
             ("1m", "failed score", "", FAILED),
             ("1m", "failed other", "", "*"),
-            (
-                "2m",
-                "skip score",
-                "",
-                r#"skipped 1 by ann | fact action.score.status="skipped""#,
-            ),
-            (
-                "3m",
-                "skip 1",
-                "action 1 has not failed: expected one of 2",
-                "",
-            ),
+            ("2m", "skip score", "", r#"skipped 1 by ann | fact action.score.status="skipped""#),
+            ("3m", "skip 1", "action 1 has not failed: expected one of 2", ""),
         ],
     );
     let mut world = failed_once();
@@ -143,25 +115,10 @@ fn retry_and_skip_refuse_an_action_that_has_not_failed() {
         SCORE,
         &[
             ("0s", "a.start", "started one", "*"),
-            (
-                "1m",
-                "again 1",
-                "action 1 has not failed: it is still pending after 0 attempts",
-                "",
-            ),
-            (
-                "2m",
-                "skip 17",
-                "action 17 has not failed: this execution has no failed actions",
-                "",
-            ),
+            ("1m", "again 1", "action 1 has not failed: it is still pending after 0 attempts", ""),
+            ("2m", "skip 17", "action 17 has not failed: this execution has no failed actions", ""),
             ("3m", "failed score", "", FAILED),
-            (
-                "4m",
-                "again 17",
-                "action 17 has not failed: expected one of 1",
-                "",
-            ),
+            ("4m", "again 17", "action 17 has not failed: expected one of 1", ""),
         ],
     );
 }
@@ -175,28 +132,14 @@ fn an_ended_execution_keeps_its_failed_actions() {
     world.step("2m", "a.up");
     assert!(world.execution().is_ended());
     let (_, events) = world.step("3m", "failed bye");
-    assert_eq!(
-        events,
-        "failed no | incident end/enter/0: action failed at attempt 1: no"
-    );
+    assert_eq!(events, "failed no | incident end/enter/0: action failed at attempt 1: no");
     let number = world.execution().failed[0].number;
     // Other commands are still refused.
-    assert!(
-        world
-            .step("4m", "hold")
-            .0
-            .contains("run 1 of journey j has ended")
-    );
+    assert!(world.step("4m", "hold").0.contains("run 1 of journey j has ended"));
     let (answer, events) = world.step("4m", "again bye");
-    assert_eq!(
-        (answer.as_str(), events),
-        ("", format!("retried {number} by ann"))
-    );
+    assert_eq!((answer.as_str(), events), ("", format!("retried {number} by ann")));
     let (_, events) = world.step("5m", "failed bye");
-    assert_eq!(
-        events,
-        "failed no | incident end/enter/0: action failed at attempt 2: no"
-    );
+    assert_eq!(events, "failed no | incident end/enter/0: action failed at attempt 2: no");
     let (_, events) = world.step("6m", "skip bye");
     assert_eq!(events, format!("skipped {number} by ann"));
     assert_eq!(world.execution().incident, None);
@@ -221,8 +164,7 @@ stages:
     let mut world = World::new(&[journey]);
     let ready = |world: &World| -> Vec<String> {
         let owed = ready(world.execution());
-        owed.map(|o| o.action.awaited.clone().unwrap_or_default())
-            .collect()
+        owed.map(|o| o.action.awaited.clone().unwrap_or_default()).collect()
     };
     world.step("0s", "a.start");
     world.step("1m", "failed first");
@@ -249,24 +191,9 @@ fn a_retry_does_not_move_a_held_execution() {
             ("0s", "a.start", "started one", "*"),
             ("1m", "failed score", "", FAILED),
             ("2m", "hold", "", "held ann"),
-            (
-                "3m",
-                "again score",
-                "",
-                r#"retried 1 by ann | fact action.score.status="pending""#,
-            ),
-            (
-                "4m",
-                "done score",
-                "",
-                r#"done 200 | fact action.score.status="done""#,
-            ),
-            (
-                "5m",
-                "resume",
-                "",
-                "resumed ann | one>two 2 (condition one/0) | completed two done",
-            ),
+            ("3m", "again score", "", r#"retried 1 by ann | fact action.score.status="pending""#),
+            ("4m", "done score", "", r#"done 200 | fact action.score.status="done""#),
+            ("5m", "resume", "", "resumed ann | one>two 2 (condition one/0) | completed two done"),
         ],
     );
 }
@@ -325,24 +252,15 @@ stages:
     }
     let oldest = world.execution().failed[0].number;
     let (_, events) = world.step(&format!("{}m", most + 1), "failed ping");
-    assert!(
-        events.contains(&format!("skipped {oldest} by sojourn")),
-        "{events}"
-    );
+    assert!(events.contains(&format!("skipped {oldest} by sojourn")), "{events}");
     assert_eq!(world.execution().failed.len(), most);
     assert!(world.execution().incident.is_some());
-    let reasons = world
-        .events()
-        .into_iter()
-        .filter_map(|(_, e)| match e.what {
-            EventKind::Skipped { by, .. } => Some(by.reason),
-            _ => None,
-        });
+    let reasons = world.events().into_iter().filter_map(|(_, e)| match e.what {
+        EventKind::Skipped { by, .. } => Some(by.reason),
+        _ => None,
+    });
     let reasons: Vec<String> = reasons.collect();
-    assert_eq!(
-        reasons,
-        ["at most 64 failed actions or 262144 bytes of them are kept"]
-    );
+    assert_eq!(reasons, ["at most 64 failed actions or 262144 bytes of them are kept"]);
 }
 
 #[test]
@@ -372,16 +290,9 @@ stages:
 fn why_names_what_is_to_be_retried_or_skipped() {
     let world = failed_once();
     let compiled = crate::helper::compile(SCORE);
-    let customer = world
-        .simulation
-        .customer(&crate::helper::key())
-        .expect("a customer");
-    let why = sojourn_journey::why::why(
-        &compiled,
-        world.execution(),
-        customer,
-        crate::helper::at("2m"),
-    );
+    let customer = world.simulation.customer(&crate::helper::key()).expect("a customer");
+    let why =
+        sojourn_journey::why::why(&compiled, world.execution(), customer, crate::helper::at("2m"));
     assert!(
         why.text.ends_with(
             "; retry or skip manually: failed action 1 (stage/one/enter/0 after 1 attempts)"

@@ -62,11 +62,9 @@ fn the_first_arrival_decides_whether_the_goal_was_in_time() {
 
 #[test]
 fn a_goal_from_below_level_9_has_no_timing_even_after_the_upgrade() {
-    for (window, paid, event) in [
-        (DAY, "1h", "goal in time"),
-        (DAY, "2d", "goal late"),
-        (UNTIL_DUE, "1h", "goal late"),
-    ] {
+    for (window, paid, event) in
+        [(DAY, "1h", "goal in time"), (DAY, "2d", "goal late"), (UNTIL_DUE, "1h", "goal late")]
+    {
         let mut world = started(window, 8, "a.start");
         let (_, events) = world.step(paid, "a.paid");
         assert!(events.contains(event), "{events}");
@@ -87,11 +85,8 @@ fn a_migration_changes_the_window_only_of_a_goal_that_is_still_ahead() {
         let mut world = started(DAY, 9, "a.start");
         world.step("2d", if is_reached { "a.paid" } else { "wait" });
         let longer = compile(&journey(", within: 7d"));
-        let migration = Migration {
-            from: 1,
-            to: world.simulation.publish(longer),
-            ..Migration::default()
-        };
+        let migration =
+            Migration { from: 1, to: world.simulation.publish(longer), ..Migration::default() };
         let execution = Key::of(world.execution());
         let migrated = world.simulation.migrate(&execution, &migration);
         assert!(migrated.is_ok());
@@ -113,17 +108,9 @@ fn each_execution_keeps_its_own_timing_in_a_merge() {
     let other = Identifier::new("id", "other").expect("an identifier");
     world.simulation.merge(&other, &key()).expect("a merge");
     let all = world.simulation.executions();
-    let mut found: Vec<_> = all
-        .map(|e| (e.goal, e.goal_in_time, e.is_ended()))
-        .collect();
+    let mut found: Vec<_> = all.map(|e| (e.goal, e.goal_in_time, e.is_ended())).collect();
     found.sort();
-    assert_eq!(
-        found,
-        [
-            (Some(at("2d")), Some(false), false),
-            (Some(at("73h")), Some(true), true)
-        ]
-    );
+    assert_eq!(found, [(Some(at("2d")), Some(false), false), (Some(at("73h")), Some(true), true)]);
 }
 
 #[test]

@@ -52,21 +52,13 @@ fn a_signal_from_before_the_journey_counts_for_its_customer_only() {
 
 #[test]
 fn the_signal_wakes_every_execution_that_waits_for_it() {
-    let text = journey(
-        "instance_key: signal.data.order",
-        "when: happened(a.checked)",
-    );
+    let text = journey("instance_key: signal.data.order", "when: happened(a.checked)");
     check(
         &text,
         &[
             ("0s", r#"a.start {"order":1}"#, "started one", "*"),
             ("1m", r#"a.start {"order":2}"#, "started one", "*"),
-            (
-                "2m",
-                r#"a.checked {"order":2}"#,
-                "moved one -> two & moved one -> two",
-                "*",
-            ),
+            ("2m", r#"a.checked {"order":2}"#, "moved one -> two & moved one -> two", "*"),
         ],
     );
 }
@@ -100,10 +92,8 @@ fn a_period_is_measured_from_the_latest_event_time() {
 
 #[test]
 fn an_entry_rule_can_use_happened() {
-    let text = journey("", "on: a.go").replace(
-        "{ on: a.start }",
-        "{ on: a.start, when: '!happened(a.bought)' }",
-    );
+    let text = journey("", "on: a.go")
+        .replace("{ on: a.start }", "{ on: a.start, when: '!happened(a.bought)' }");
     check(
         &text,
         &[
@@ -144,27 +134,15 @@ fn lint_explains_mistakes() {
     for (transition, expected) in [
         ("when: happened()", "takes a signal type"),
         ("when: happened('a' + 'b')", "takes a signal type"),
-        (
-            "when: happened(vars.kind)",
-            "`vars.kind`, which is not a signal type",
-        ),
-        (
-            "when: happened(a.b, signal.data.n > 1)",
-            "only an audience can use",
-        ),
+        ("when: happened(vars.kind)", "`vars.kind`, which is not a signal type"),
+        ("when: happened(a.b, signal.data.n > 1)", "only an audience can use"),
         ("when: happened(a.b, 30)", "`30`, which is not a period"),
         ("when: happened(a.b, -1d)", "`-1d`, which is not a period"),
         ("when: happend(a.b)", "did you mean `happened`?"),
         ("when: happened(A.Start)", "differs only in case"),
         ("when: '!happened(a.b, 3d)'", "is not evaluated again"),
-        (
-            "after: 3d\n        when: '!happened(a.b, 3d)'",
-            "may stay in `one` for ever",
-        ),
-        (
-            "on: a.b\n        when: '!happened(a.b)'",
-            "includes the signal that triggers",
-        ),
+        ("after: 3d\n        when: '!happened(a.b, 3d)'", "may stay in `one` for ever"),
+        ("on: a.b\n        when: '!happened(a.b)'", "includes the signal that triggers"),
     ] {
         let found = problems(&journey("", transition));
         assert!(found.contains(expected), "{transition}: {found}");

@@ -62,11 +62,7 @@ pub fn after(text: &str) -> Span {
 }
 
 pub fn at(text: &str) -> Time {
-    if text == "0s" {
-        Time(START)
-    } else {
-        Time(START).plus(after(text))
-    }
+    if text == "0s" { Time(START) } else { Time(START).plus(after(text)) }
 }
 
 pub fn map(json: &str) -> BTreeMap<String, Value> {
@@ -130,25 +126,16 @@ pub struct World {
 impl World {
     pub fn new(journeys: &[&str]) -> World {
         let mut simulation = Simulation::new(journeys.iter().map(|j| compile(j)), "test");
-        let (log, all) = (
-            Rc::new(RefCell::new(Vec::new())),
-            Rc::new(RefCell::new(Vec::new())),
-        );
+        let (log, all) = (Rc::new(RefCell::new(Vec::new())), Rc::new(RefCell::new(Vec::new())));
         let (write, keep) = (Rc::clone(&log), Rc::clone(&all));
         simulation.watch(move |happened| {
             if let Some(text) = short(happened.event) {
                 write.borrow_mut().push(text);
             }
-            keep.borrow_mut()
-                .push((happened.key.clone(), happened.event.clone()));
+            keep.borrow_mut().push((happened.key.clone(), happened.event.clone()));
         });
         simulation.advance(Time(START));
-        World {
-            simulation,
-            log,
-            all,
-            count: 0,
-        }
+        World { simulation, log, all, count: 0 }
     }
 
     /// Every event so far, with its execution.
@@ -159,16 +146,13 @@ impl World {
     /// The body of every action so far, as JSON.
     pub fn bodies(&self) -> Vec<String> {
         let actions = self.simulation.actions().iter();
-        actions
-            .map(|made| String::from_utf8_lossy(&made.action.body).into_owned())
-            .collect()
+        actions.map(|made| String::from_utf8_lossy(&made.action.body).into_owned()).collect()
     }
 
     /// The most recently started execution, which commands apply to.
     pub fn execution(&self) -> &Execution {
         let all = self.simulation.executions();
-        all.max_by_key(|e| (e.started.at, e.run))
-            .expect("an execution")
+        all.max_by_key(|e| (e.started.at, e.run)).expect("an execution")
     }
 
     /// Why the latest execution is where it is.
@@ -187,10 +171,7 @@ impl World {
     /// Runs a step, and returns the answer and the events.
     pub fn step(&mut self, when: &str, what: &str) -> (String, String) {
         let now = at(when);
-        assert!(
-            self.simulation.clock() <= Some(now),
-            "steps go forward: {when} {what}"
-        );
+        assert!(self.simulation.clock() <= Some(now), "steps go forward: {when} {what}");
         self.simulation.advance(now);
         let (word, rest) = what.split_once(' ').unwrap_or((what, ""));
         let answer = match word {
@@ -198,56 +179,25 @@ impl World {
             "hold" => self.command(CommandKind::Hold, None),
             "resume" => self.command(CommandKind::Resume, None),
             "stop" => self.command(
-                CommandKind::Stop {
-                    outcome: Some(rest.to_owned()).filter(|r| !r.is_empty()),
-                },
+                CommandKind::Stop { outcome: Some(rest.to_owned()).filter(|r| !r.is_empty()) },
                 None,
             ),
-            "override" => self.command(
-                CommandKind::Override {
-                    to: rest.to_owned(),
-                    run_actions: false,
-                },
-                None,
-            ),
-            "override+" => self.command(
-                CommandKind::Override {
-                    to: rest.to_owned(),
-                    run_actions: true,
-                },
-                None,
-            ),
+            "override" => self
+                .command(CommandKind::Override { to: rest.to_owned(), run_actions: false }, None),
+            "override+" => {
+                self.command(CommandKind::Override { to: rest.to_owned(), run_actions: true }, None)
+            }
             "visit" => {
-                let (visit, to) = rest
-                    .split_once(" override ")
-                    .expect("visit N override STAGE");
+                let (visit, to) = rest.split_once(" override ").expect("visit N override STAGE");
                 let visit = visit.parse().expect("a number");
                 self.command(
-                    CommandKind::Override {
-                        to: to.to_owned(),
-                        run_actions: false,
-                    },
+                    CommandKind::Override { to: to.to_owned(), run_actions: false },
                     Some(visit),
                 )
             }
-            "done" => self.result(
-                rest,
-                AttemptResult::Done {
-                    detail: "200".to_owned(),
-                },
-            ),
-            "failed" => self.result(
-                rest,
-                AttemptResult::Failed {
-                    error: "no".to_owned(),
-                },
-            ),
-            "skipped" => self.result(
-                rest,
-                AttemptResult::Skipped {
-                    reason: "cap".to_owned(),
-                },
-            ),
+            "done" => self.result(rest, AttemptResult::Done { detail: "200".to_owned() }),
+            "failed" => self.result(rest, AttemptResult::Failed { error: "no".to_owned() }),
+            "skipped" => self.result(rest, AttemptResult::Skipped { reason: "cap".to_owned() }),
             "again" | "again+" => {
                 let what = CommandKind::RetryAction {
                     action: self.failed(rest),
@@ -267,13 +217,7 @@ impl World {
             }
             "retry" => {
                 let next = now.plus(after("1m"));
-                self.result(
-                    rest,
-                    AttemptResult::Retry {
-                        error: "busy".to_owned(),
-                        next,
-                    },
-                )
+                self.result(rest, AttemptResult::Retry { error: "busy".to_owned(), next })
             }
             _ => {
                 self.count += 1;
@@ -294,11 +238,7 @@ impl World {
             expected_visit,
             what,
         };
-        self.simulation
-            .command(&key, &command)
-            .err()
-            .map(|r| r.text)
-            .unwrap_or_default()
+        self.simulation.command(&key, &command).err().map(|r| r.text).unwrap_or_default()
     }
 
     /// The number of the named failed action. Falls back to parsing `action` as a number, and then to 999.
@@ -323,16 +263,8 @@ impl World {
 /// Formats a signal's outcome compactly.
 pub fn answer(outcome: &SignalOutcome) -> String {
     let parts: Vec<String> = outcome.parts.iter().map(|p| p.fate.to_string()).collect();
-    let text = if parts.is_empty() {
-        "no_match".to_owned()
-    } else {
-        parts.join(" & ")
-    };
-    if outcome.duplicate {
-        format!("duplicate: {text}")
-    } else {
-        text
-    }
+    let text = if parts.is_empty() { "no_match".to_owned() } else { parts.join(" & ") };
+    if outcome.duplicate { format!("duplicate: {text}") } else { text }
 }
 
 /// Runs the steps on a journey, and checks each answer and its events.
@@ -345,11 +277,8 @@ pub fn check_all(journeys: &[&str], steps: &[Step<'_>]) -> World {
     let mut world = World::new(journeys);
     for (number, (when, what, answer, events)) in steps.iter().enumerate() {
         let (found_answer, found_events) = world.step(when, what);
-        let same_answer = if answer.is_empty() {
-            found_answer.is_empty()
-        } else {
-            found_answer.contains(answer)
-        };
+        let same_answer =
+            if answer.is_empty() { found_answer.is_empty() } else { found_answer.contains(answer) };
         assert!(
             same_answer && (*events == "*" || *events == found_events),
             "step {number}: {when} {what}\n  expected {answer:?}: {events}\n  found    {found_answer:?}: {found_events}"
@@ -365,16 +294,9 @@ pub fn short(event: &Event) -> Option<String> {
     Some(match &event.what {
         EventKind::Started { stage, run, .. } => format!("start {stage} {run}"),
         EventKind::Fact { path, .. } if path.starts_with(VARIABLE_SINCE) => return None,
-        EventKind::Fact {
-            path,
-            value,
-            changed,
-            ..
-        } => format!(
-            "{} {path}={}",
-            if *changed { "fact" } else { "same" },
-            value.to_json()
-        ),
+        EventKind::Fact { path, value, changed, .. } => {
+            format!("{} {path}={}", if *changed { "fact" } else { "same" }, value.to_json())
+        }
         EventKind::Variable { name, value, .. } => format!("var {name}={}", value.to_json()),
         EventKind::Kept { name, value } => format!("keep {name}={}", value.to_json()),
         EventKind::Seen { place: p, step } => format!("saw {} #{step}", place(p)),
@@ -382,12 +304,7 @@ pub fn short(event: &Event) -> Option<String> {
         EventKind::Acted { place: p } => format!("act {}", place(p)),
         EventKind::TimerCancelled { place: p, .. } => format!("cancel {}", place(p)),
         EventKind::Forgotten { place: p } => format!("forgot {}", place(p)),
-        EventKind::Moved {
-            from,
-            to,
-            visit,
-            cause,
-        } => {
+        EventKind::Moved { from, to, visit, cause } => {
             let by = match cause {
                 Cause::Signal { place: p } => format!("signal {}", place(p)),
                 Cause::Condition { place: p } => format!("condition {}", place(p)),
@@ -408,21 +325,18 @@ pub fn short(event: &Event) -> Option<String> {
             format!(
                 "arm {} {due}{}",
                 place(&t.place),
-                if t.round == 1 {
-                    String::new()
-                } else {
-                    format!(" #{}", t.round)
-                }
+                if t.round == 1 { String::new() } else { format!(" #{}", t.round) }
             )
         }
         EventKind::TimerFired { place: p, .. } => format!("fire {}", place(p)),
         EventKind::TimerWaits { place: p, .. } => format!("waits {}", place(p)),
         EventKind::Action(a) => format!("do {}", place(&a.place)),
         EventKind::Attempted { attempt, error, .. } => format!("attempt {attempt} {error}"),
-        EventKind::Settled {
-            outcome: ActionOutcome::Skipped { reason },
-            ..
-        } if reason == "simulated" => return None,
+        EventKind::Settled { outcome: ActionOutcome::Skipped { reason }, .. }
+            if reason == "simulated" =>
+        {
+            return None;
+        }
         EventKind::Settled { outcome, .. } => match outcome {
             ActionOutcome::Done { detail } => format!("done {detail}"),
             ActionOutcome::Failed { error } => format!("failed {error}"),
@@ -442,14 +356,10 @@ pub fn short(event: &Event) -> Option<String> {
         }
         EventKind::Overdue { place: p } => format!("overdue {}", place(p)),
         EventKind::Stalled => "stalled".to_owned(),
-        EventKind::Incident {
-            place: p, message, ..
-        } => format!("incident {}: {message}", place(p)),
-        EventKind::Retried {
-            action,
-            new_key,
-            by,
-        } => {
+        EventKind::Incident { place: p, message, .. } => {
+            format!("incident {}: {message}", place(p))
+        }
+        EventKind::Retried { action, new_key, by } => {
             let key = if *new_key { " with a new key" } else { "" };
             format!("retried {action}{key} by {}", by.actor)
         }
@@ -464,19 +374,11 @@ pub fn short(event: &Event) -> Option<String> {
         EventKind::Refused { reason, .. } => format!("refused {reason}"),
         EventKind::SignalWaits(signal) => format!("queue {}", signal.kind),
         EventKind::SignalTaken => "take".to_owned(),
-        EventKind::Ended {
-            status,
-            stage,
-            outcome,
-            by,
-            ..
-        } => format!(
+        EventKind::Ended { status, stage, outcome, by, .. } => format!(
             "{} {stage} {}{}",
             status.word(),
             outcome.as_deref().unwrap_or("-"),
-            by.as_ref()
-                .map(|b| format!(" by {}", b.actor))
-                .unwrap_or_default()
+            by.as_ref().map(|b| format!(" by {}", b.actor)).unwrap_or_default()
         ),
     })
 }

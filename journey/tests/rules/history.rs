@@ -100,11 +100,7 @@ impl Owner {
     }
 
     fn replay(&mut self, until: Time) {
-        while let Some(timer) = self
-            .runs
-            .last()
-            .and_then(|e| next_replay(e, until, |t| !t.waits))
-        {
+        while let Some(timer) = self.runs.last().and_then(|e| next_replay(e, until, |t| !t.waits)) {
             let timer = timer.clone();
             self.fire(&timer, Moment::replay(until, self.now));
         }
@@ -120,11 +116,7 @@ impl Owner {
     }
 
     fn fire(&mut self, timer: &sojourn_journey::execution::Timer, moment: Moment) {
-        let input = Input::Timer {
-            visit: timer.visit,
-            place: &timer.place,
-            round: timer.round,
-        };
+        let input = Input::Timer { visit: timer.visit, place: &timer.place, round: timer.round };
         self.decide(self.last().run, input, moment);
     }
 
@@ -153,11 +145,7 @@ impl Owner {
         // Storage keeps one `at` and `occurred` per decision and execution, so all these events
         // must share them.
         let times = |event: &Event| (event.at, event.occurred);
-        assert!(
-            events
-                .windows(2)
-                .all(|pair| times(&pair[0]) == times(&pair[1]))
-        );
+        assert!(events.windows(2).all(|pair| times(&pair[0]) == times(&pair[1])));
         let index = run as usize - 1;
         self.tally.count("", self.runs.get(index), events);
         for event in events {
@@ -213,12 +201,7 @@ const LAPSES: &str = "fire trial/1 | trial>lapsed 2 (timer trial/1) | arm lapsed
 #[test]
 fn a_row_in_time_beats_its_overdue_timer_however_late_it_is_imported() {
     let paid = "trial>paid 2 (signal trial/0) | do paid/enter/0 | completed paid converted | skipped history import";
-    let steps = [
-        SIGNUP,
-        ("wait 500d", ""),
-        ("row 7d a.paid", paid),
-        ("end", ""),
-    ];
+    let steps = [SIGNUP, ("wait 500d", ""), ("row 7d a.paid", paid), ("end", "")];
     let owner = check(TRIAL, "400d", &steps);
     assert_eq!(owner.last().ended.map(|ended| ended.at), Some(at("7d")));
     assert!(owner.last().owed.is_empty());
@@ -236,12 +219,7 @@ fn timers_due_before_a_row_fire_first() {
 fn overdue_timers_fire_silently_and_a_future_one_acts_on_time() {
     let lost =
         "fire lapsed/1 | lapsed>lost 3 (timer lapsed/1) | do lost/enter/0 | completed lost lost";
-    let steps = [
-        SIGNUP,
-        ("end", LAPSES),
-        ("wait 27d", ""),
-        ("wait 28d", lost),
-    ];
+    let steps = [SIGNUP, ("end", LAPSES), ("wait 27d", ""), ("wait 28d", lost)];
     assert_eq!(check(TRIAL, "10d", &steps).last().owed.len(), 1);
 }
 
@@ -277,15 +255,8 @@ fn a_row_from_before_a_live_run_leaves_its_timers_alone() {
             .starts_with("refused history import: the signal is older than this run")
     );
     assert_eq!(owner.step("end"), "");
-    assert_eq!(
-        (&owner.last().timers, &owner.last().owed),
-        (&before.timers, &before.owed)
-    );
-    assert!(
-        owner
-            .step("wait 407d")
-            .ends_with("arm lapsed/1 427d | do lapsed/enter/0")
-    );
+    assert_eq!((&owner.last().timers, &owner.last().owed), (&before.timers, &before.owed));
+    assert!(owner.step("wait 407d").ends_with("arm lapsed/1 427d | do lapsed/enter/0"));
 }
 
 #[test]
@@ -347,14 +318,8 @@ fn a_loop_of_timers_is_bounded_and_reported() {
         let owner = check(&journey, "1000d", &[("row 0s a.start", "*"), ("end", "*")]);
         let state = owner.last();
         assert!(state.visit.number <= limits::HISTORY_VISITS + 1);
-        assert_eq!(
-            state.incident.as_ref().map(|i| i.place.as_str()),
-            Some("history")
-        );
-        assert_eq!(
-            state.timers.iter().filter(|t| t.due > owner.now).count(),
-            timers
-        );
+        assert_eq!(state.incident.as_ref().map(|i| i.place.as_str()), Some("history"));
+        assert_eq!(state.timers.iter().filter(|t| t.due > owner.now).count(), timers);
         assert_eq!(state.timers.len(), timers);
     }
 }
@@ -375,26 +340,16 @@ stages:
 fn waiting_for_a_skipped_result_is_an_incident_until_a_row_moves_on() {
     let mut owner = check(SCORING, "400d", &[("row 1d a.start", "*")]);
     let incident = owner.last().incident.clone().expect("an incident");
-    assert!(
-        incident
-            .message
-            .contains("`score`, which the history import skipped")
-    );
+    assert!(incident.message.contains("`score`, which the history import skipped"));
     owner.step("row 2d a.done");
-    assert_eq!(
-        (owner.last().is_ended(), &owner.last().incident),
-        (true, &None)
-    );
+    assert_eq!((owner.last().is_ended(), &owner.last().incident), (true, &None));
 }
 
 #[test]
 fn a_journey_can_handle_a_skipped_result() {
     let journey = SCORING.replace(r#"== "done""#, r#"== "skipped""#);
     let owner = check(&journey, "400d", &[("row 1d a.start", "*")]);
-    assert_eq!(
-        (owner.last().is_ended(), &owner.last().incident),
-        (true, &None)
-    );
+    assert_eq!((owner.last().is_ended(), &owner.last().incident), (true, &None));
 }
 
 #[test]
@@ -446,9 +401,7 @@ stages:
 
 /// Random history rows, each as the hours since the previous row and a signal.
 fn rows() -> impl Strategy<Value = Vec<(u32, String)>> {
-    let kinds = [
-        "a.start", "a.up", "a.p", "a.q", "a.back", "a.end", "a.gone", "a.moved",
-    ];
+    let kinds = ["a.start", "a.up", "a.p", "a.q", "a.back", "a.end", "a.gone", "a.moved"];
     let row = (prop::sample::select(kinds.to_vec()), 0..6u32).prop_map(|(kind, n)| match kind {
         "a.moved" => format!(r#"a.moved {{"due":"{}"}}"#, at(&format!("{}d", 1 + n * 4))),
         _ => format!(r#"{kind} {{"n":{n}}}"#),
@@ -462,11 +415,7 @@ fn comparable(state: &Execution) -> Execution {
     state.next = 0;
     state.facts.values_mut().for_each(|fact| fact.position = 0);
     state.timers.sort_by(|a, b| a.place.cmp(&b.place));
-    for timer in state
-        .timers
-        .iter_mut()
-        .filter(|t| t.place.ends_with("repeat/1"))
-    {
+    for timer in state.timers.iter_mut().filter(|t| t.place.ends_with("repeat/1")) {
         timer.round = 0;
     }
     state
@@ -494,32 +443,18 @@ fn compare(journey: &str, rows: &[(u32, String)], later: u32, held: bool) {
         owner.step("resume");
     }
     let expected: Vec<Execution> = world.simulation.executions().map(comparable).collect();
-    assert_eq!(
-        owner.runs.iter().map(comparable).collect::<Vec<_>>(),
-        expected
-    );
+    assert_eq!(owner.runs.iter().map(comparable).collect::<Vec<_>>(), expected);
     // `Owner` bypasses the `turn` module, which records the signal that ended a run, so ignore that
     // field. `late_entries` checks it for imports.
-    let mut customer = world
-        .simulation
-        .customer(&key())
-        .expect("a customer")
-        .clone();
+    let mut customer = world.simulation.customer(&key()).expect("a customer").clone();
     for run in &mut customer.runs {
         run.past.ended_by = None;
     }
     assert_eq!(*owner.customer, customer);
     let mut tally = Tally::default();
     for state in &expected {
-        let events = world
-            .events()
-            .into_iter()
-            .filter(|(key, _)| key.run == state.run);
-        tally.count(
-            "",
-            None,
-            &events.map(|(_, event)| event).collect::<Vec<_>>(),
-        );
+        let events = world.events().into_iter().filter(|(key, _)| key.run == state.run);
+        tally.count("", None, &events.map(|(_, event)| event).collect::<Vec<_>>());
     }
     assert_eq!(owner.tally, tally);
 }

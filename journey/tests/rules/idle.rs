@@ -87,11 +87,7 @@ fn a_signal_can_restart_it_and_trigger_another_transition() {
         ("{ on: a.login, do: [log: hello] }", 1, vec![at("17d")]),
         ("{ to: one, on: a.login }", 2, vec![at("17d")]),
         ("{ to: end, on: a.login }", 2, vec![]),
-        (
-            "{ to: end, on: a.login, when: 1 / size(signal.data) > 0 }",
-            1,
-            vec![at("17d")],
-        ),
+        ("{ to: end, on: a.login, when: 1 / size(signal.data) > 0 }", 1, vec![at("17d")]),
     ] {
         for transitions in [format!("{other}, {IDLE}"), format!("{IDLE}, {other}")] {
             let world = world(&journey(&transitions), &steps);
@@ -113,20 +109,12 @@ fn a_where_that_fails_raises_an_incident_and_counts_as_activity() {
 fn a_condition_may_become_true_later_unless_the_customer_has_returned() {
     let text = journey("{ to: end, idle: a.login, for: 14d, when: customer.plan == 'pro' }");
     let upgrade = r#"b.updated attributes={"plan":"pro"}"#;
-    let silent = world(
-        &text,
-        &[("0s", "a.start"), ("1d", "a.login"), ("20d", upgrade)],
-    );
+    let silent = world(&text, &[("0s", "a.start"), ("1d", "a.login"), ("20d", upgrade)]);
     assert_eq!(stage(&silent), "end");
     for steps in [
         vec![("19d", "a.login"), ("20d", upgrade)],
         vec![("19d", r#"a.login attributes={"plan":"pro"}"#)],
-        vec![
-            ("15d", "hold"),
-            ("16d", upgrade),
-            ("19d", "a.login"),
-            ("20d", "resume"),
-        ],
+        vec![("15d", "hold"), ("16d", upgrade), ("19d", "a.login"), ("20d", "resume")],
     ] {
         let back = world(&text, &[vec![("0s", "a.start")], steps].concat());
         assert_eq!((stage(&back), due(&back)), ("one", vec![at("33d")]));
@@ -136,10 +124,7 @@ fn a_condition_may_become_true_later_unless_the_customer_has_returned() {
 #[test]
 fn without_to_it_acts_once_per_visit() {
     let text = journey("{ idle: a.login, for: 1d, do: [log: quiet] }, { to: end, on: a.end }");
-    let world = world(
-        &text,
-        &[("0s", "a.start"), ("2d", "a.login"), ("9d", "wait")],
-    );
+    let world = world(&text, &[("0s", "a.start"), ("2d", "a.login"), ("9d", "wait")]);
     assert_eq!((world.bodies().len(), due(&world)), (1, vec![]));
 }
 
@@ -175,21 +160,11 @@ fn level_9_stores_no_filtered_times_and_level_10_fills_them() {
     let mut stored_after = |level, when, signal| {
         world.simulation.set_level(level);
         world.step(when, signal);
-        let activity = &world
-            .simulation
-            .customer(&key())
-            .expect("the customer")
-            .activity;
-        (
-            activity.watchers != 0,
-            Vec::from_iter(activity.filtered.values().copied()),
-        )
+        let activity = &world.simulation.customer(&key()).expect("the customer").activity;
+        (activity.watchers != 0, Vec::from_iter(activity.filtered.values().copied()))
     };
     assert_eq!(stored_after(9, "1d", r#"a.login {"n":1}"#), (false, vec![]));
-    assert_eq!(
-        stored_after(10, "2d", r#"a.login {"n":0}"#),
-        (true, vec![at("1d")])
-    );
+    assert_eq!(stored_after(10, "2d", r#"a.login {"n":0}"#), (true, vec![at("1d")]));
 }
 
 #[test]
@@ -208,19 +183,9 @@ fn a_signal_that_a_full_queue_refuses_still_counts() {
 fn a_signal_that_only_reached_the_customers_record_stops_the_timer_from_firing() {
     let text = journey(IDLE);
     let world = world(&text, &[("0s", "a.start")]);
-    let mut customer = world
-        .simulation
-        .customer(&key())
-        .expect("the customer")
-        .clone();
-    customer
-        .activity
-        .record("a.login", Occurrences::at(at("10d")));
-    let timer = Input::Timer {
-        visit: 1,
-        place: "stage/one/transition/0",
-        round: 1,
-    };
+    let mut customer = world.simulation.customer(&key()).expect("the customer").clone();
+    customer.activity.record("a.login", Occurrences::at(at("10d")));
+    let timer = Input::Timer { visit: 1, place: "stage/one/transition/0", round: 1 };
     let (state, now) = (world.execution(), Moment::now(at("14d")));
     let (_, state) =
         decide_and_evolve(&compile(&text), state, &customer, timer, now).expect("a decision");
@@ -234,15 +199,8 @@ fn a_dropped_signal_replaces_an_overdue_timer_and_does_nothing_else() {
     );
     let (world, compiled) = (world(&text, &[("0s", "a.start")]), compile(&text));
     let customer = world.simulation.customer(&key()).expect("the customer");
-    let dropped = Moment {
-        gate: Gate::Dropped,
-        ..Moment::now(at("20d"))
-    };
-    let timer = Input::Timer {
-        visit: 1,
-        place: "stage/one/transition/0",
-        round: 1,
-    };
+    let dropped = Moment { gate: Gate::Dropped, ..Moment::now(at("20d")) };
+    let timer = Input::Timer { visit: 1, place: "stage/one/transition/0", round: 1 };
     let (_, overdue) = decide_and_evolve(&compiled, world.execution(), customer, timer, dropped)
         .expect("a decision");
     for (sent, stage) in [(r#"a.login {"n":1}"#, "one"), (r#"a.login {"n":0}"#, "end")] {
@@ -271,10 +229,7 @@ fn repairing_time_counts_a_signal_from_the_future_as_of_now() {
     assert_eq!(repair(&repaired), None);
     let why = sojourn_journey::why::why(&compiled, &repaired, customer, at("1d"));
     let text = &why.ways[0].text;
-    assert!(
-        text.ends_with(&format!("last active at {}", at("1d"))),
-        "{text}"
-    );
+    assert!(text.ends_with(&format!("last active at {}", at("1d"))), "{text}");
 }
 
 #[test]
@@ -304,10 +259,7 @@ fn mistakes_are_reported() {
         ("idle: a.b, for: 0s", "longer than zero"),
         ("idle: a.b, for: { weekdays: [mon] }", "longer than zero"),
         ("idle: a.b, for: { date: 2030-01-01 }", "must be a duration"),
-        (
-            "idle: a.b, for: { field: customer.due }",
-            "must be a duration",
-        ),
+        ("idle: a.b, for: { field: customer.due }", "must be a duration"),
         ("idle: a.b, for: 1d, after: 1d", "at most one trigger"),
         ("on: a.b, for: 1d", "`for` applies only to `idle`"),
     ] {
@@ -323,16 +275,9 @@ fn lint_warns_only_if_a_signal_can_strand_the_customer() {
         "{ to: end, absent: a.login, within: 14d }",
         "{ to: end, after: 14d, when: '!happened(a.login, 14d)' }",
     ] {
-        for other in [
-            "",
-            ", { to: end, on: a.order }",
-            ", { on: a.login, do: [log: hi] }",
-        ] {
+        for other in ["", ", { to: end, on: a.order }", ", { on: a.login, do: [log: hi] }"] {
             let found = problems(&journey(&format!("{stranding}{other}")));
-            assert!(
-                found.contains("may stay in `one` for ever"),
-                "{stranding}{other}: {found}"
-            );
+            assert!(found.contains("may stay in `one` for ever"), "{stranding}{other}: {found}");
         }
         for way_out in [
             "{ to: end, on: a.login }",

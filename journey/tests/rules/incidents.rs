@@ -70,16 +70,10 @@ fn a_lost_action_stays_an_incident_until_cleared_even_after_the_end() {
     assert!(incident(&world).is_some_and(|m| m.starts_with("action not owed")));
     world.step("3m", "done ping");
     assert!(incident(&world).is_some(), "that was another action");
-    assert_eq!(
-        world.step("4m", "clear"),
-        (String::new(), "skipped 6 by ann".into())
-    );
+    assert_eq!(world.step("4m", "clear"), (String::new(), "skipped 6 by ann".into()));
     assert_eq!(incident(&world), None);
     let (answer, events) = world.step("5m", "clear");
-    assert_eq!(
-        (answer.as_str(), events.as_str()),
-        ("the execution has no incident", "")
-    );
+    assert_eq!((answer.as_str(), events.as_str()), ("the execution has no incident", ""));
 }
 
 #[test]
@@ -107,10 +101,7 @@ fn an_action_in_backoff_can_be_retried_or_skipped_manually() {
     let again = format!("again {number}");
     let (answer, events) = world.step("1m", &again);
     assert_eq!(answer, "");
-    assert!(
-        events.contains(&format!("retried {number} by ann")),
-        "{events}"
-    );
+    assert!(events.contains(&format!("retried {number} by ann")), "{events}");
     let owed = &world.execution().owed[0];
     assert_eq!((owed.next, owed.attempts, owed.before), (None, 1, 1));
     // A second retry is refused, because the action has not failed again.
@@ -165,10 +156,7 @@ fn no_event_is_produced_that_an_older_replica_cannot_read() {
     for (minute, age) in [(1, "null"), (2, "7")] {
         let now = crate::helper::at(&format!("{minute}m"));
         let text = format!(r#"crm.Person.changed {{"age":{age}}}"#);
-        let moment = Moment {
-            level: 0,
-            ..Moment::now(now)
-        };
+        let moment = Moment { level: 0, ..Moment::now(now) };
         let signal = signal(&text, &minute.to_string(), now);
         let events = decide(&compiled, &state, customer, Input::Signal(&signal), moment);
         for event in events.expect("no refusal") {

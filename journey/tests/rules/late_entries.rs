@@ -29,12 +29,7 @@ fn only_an_entry_from_before_the_ending_is_refused() {
     let concurrent = format!("{CART}reentry: {{ mode: concurrent }}");
     for (journey, ending, age, expected) in [
         (CART, &["order.placed"][..], "2h", "arrived late"),
-        (
-            CART,
-            &["hold", "order.placed", "resume"],
-            "2h",
-            "arrived late",
-        ),
+        (CART, &["hold", "order.placed", "resume"], "2h", "arrived late"),
         (CART, &["order.placed"], "1h", "started"),
         (CART, &["order.placed at=-90m"], "2h", "started"),
         // A signal at exactly midnight counts as having only a date, so it may have occurred after
@@ -57,12 +52,7 @@ fn the_ending_needs_the_senders_time_and_level_10() {
         order.time = time;
         world.simulation.set_level(level);
         world.simulation.signal(&order);
-        assert!(
-            world
-                .step("3h", "cart.updated at=-2h")
-                .0
-                .contains("started")
-        );
+        assert!(world.step("3h", "cart.updated at=-2h").0.contains("started"));
     }
 }
 

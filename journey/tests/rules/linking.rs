@@ -23,12 +23,7 @@ fn words(text: &str) -> Vec<String> {
 
 fn settings() -> Settings {
     let ignored = ids("email=None@example.com");
-    Settings::new(
-        words("crm_id email phone visitor"),
-        words("visitor"),
-        ignored,
-    )
-    .expect("settings")
+    Settings::new(words("crm_id email phone visitor"), words("visitor"), ignored).expect("settings")
 }
 
 fn merge(into: &mut Customer, from: &Customer) -> Vec<String> {
@@ -77,16 +72,8 @@ fn settings_are_validated_and_may_only_grow() {
 #[test]
 fn junk_is_dropped_and_the_strongest_identifier_leads() {
     let settings = settings();
-    for junk in [
-        "NULL",
-        "\"undefined\"",
-        "'NaN'",
-        "[object Object]",
-        "-1",
-        "0",
-        "0000-00",
-        "\"\"",
-    ] {
+    for junk in ["NULL", "\"undefined\"", "'NaN'", "[object Object]", "-1", "0", "0000-00", "\"\""]
+    {
         assert!(settings.is_junk(&id(&format!("crm_id={junk}"))), "{junk}");
     }
     for usable in ["crm_id=10", "crm_id=nullable", "crm_id=-12", "loan=null"] {
@@ -107,27 +94,12 @@ fn stronger_identifiers_that_differ_are_a_conflict() {
     for (ours, theirs, signal, conflicts) in [
         ("crm_id=1", "email=a@x", "crm_id=1 email=a@x", false),
         ("crm_id=1", "crm_id=2 email=a@x", "crm_id=1 email=a@x", true),
-        (
-            "crm_id=1 email=b@x",
-            "email=a@x",
-            "crm_id=1 email=a@x",
-            false,
-        ),
+        ("crm_id=1 email=b@x", "email=a@x", "crm_id=1 email=a@x", false),
         ("email=b@x", "email=a@x phone=1", "email=b@x phone=1", true),
         ("crm_id=1", "email=a@x phone=1", "crm_id=1 phone=1", false),
-        (
-            "crm_id=1",
-            "email=a@x phone=1",
-            "crm_id=1 email=b@x phone=1",
-            true,
-        ),
+        ("crm_id=1", "email=a@x phone=1", "crm_id=1 email=b@x phone=1", true),
         ("crm_id=1", "visitor=v", "crm_id=1 visitor=v", false),
-        (
-            "crm_id=1",
-            "email=a@x visitor=v",
-            "crm_id=1 visitor=v",
-            true,
-        ),
+        ("crm_id=1", "email=a@x visitor=v", "crm_id=1 visitor=v", true),
     ] {
         let signal = ids(signal);
         let connecting = signal.last().expect("an identifier");
@@ -179,10 +151,7 @@ fn the_address_is_the_newest_by_event_time() {
     for (email, time, expected) in [("a", 1, "a"), ("b", 5, "b"), ("b", 9, "b"), ("c", 7, "b")] {
         let sent = signal(&format!("crm_id=1 email={email}@x"));
         let latest = ada.newest_identifiers(Some(&settings()), &sent, Time(time), NEWEST_LEVEL);
-        ada.apply(&CustomerChange {
-            latest,
-            ..CustomerChange::default()
-        });
+        ada.apply(&CustomerChange { latest, ..CustomerChange::default() });
         assert_eq!(ada.address("email"), Some(format!("{expected}@x")));
     }
     let alone = ada.newest_identifiers(
@@ -205,10 +174,7 @@ fn unlinking_takes_dependent_identifiers_and_the_opt_out_along() {
     let alone = Customer::detached(id("email=a"), links, ada.consent());
     assert_eq!(ada.identifiers, ids("crm_id=1 phone=1"));
     assert_eq!(alone.identifiers, ids("email=a visitor=v"));
-    assert_eq!(
-        alone.attributes.keys().collect::<Vec<_>>(),
-        ["unsubscribed"]
-    );
+    assert_eq!(alone.attributes.keys().collect::<Vec<_>>(), ["unsubscribed"]);
     let signal = ids("crm_id=1 email=a");
     let conflict = settings().conflict(&ada, &alone, &signal, &signal[1]);
     assert!(conflict.is_some_and(|why| why.contains("was unlinked")));

@@ -24,20 +24,9 @@ fn with_scope<T>(fields: &str, run: impl FnOnce(&Scope<'_>) -> T) -> T {
     let mut signal = signal("a.b", "1", now);
     signal.data = map(fields);
     for (name, value) in signal.data.clone() {
-        customer.attributes.insert(
-            name,
-            Attribute {
-                value,
-                occurred: now,
-            },
-        );
+        customer.attributes.insert(name, Attribute { value, occurred: now });
     }
-    run(&Scope {
-        signal: Some(&signal),
-        customer: &customer,
-        execution: None,
-        now,
-    })
+    run(&Scope { signal: Some(&signal), customer: &customer, execution: None, now })
 }
 
 fn parse(source: &str) -> Template {
@@ -186,11 +175,7 @@ fn placeholders_keep_their_meaning_with_or_without_tags_around_them() {
         let before = outcome(&Template::parse(text).unwrap(), &Base::default(), ANN);
         assert!(!parse(text).needs_liquid(), "{text}");
         assert_eq!(render(text), before, "{text}");
-        assert_eq!(
-            render(&format!("{{% if true %}}{text}{{% endif %}}")),
-            before,
-            "{text}"
-        );
+        assert_eq!(render(&format!("{{% if true %}}{text}{{% endif %}}")), before, "{text}");
     }
     check("{{-customer.n}} ?q={%22a%22:1} => -3 ?q={%22a%22:1}");
 }
@@ -223,11 +208,7 @@ fn values_stay_text_and_are_encoded_once() {
     "#;
     for (text, expected) in rows(table) {
         let marked = with_scope(ANN, |scope| parse(&text).mark(&Base::default(), scope)).unwrap();
-        assert_eq!(
-            marked.fill_html(&marked.text).unwrap().html,
-            expected,
-            "{text}"
-        );
+        assert_eq!(marked.fill_html(&marked.text).unwrap().html, expected, "{text}");
     }
 }
 
@@ -269,10 +250,7 @@ fn a_refusal_has_the_line_and_an_alternative() {
         let refused =
             Template::parse_as(&format!("Grüße\n\n{text}"), Syntax::Liquid).expect_err(&text);
         assert_eq!(refused.place.map(|(line, _)| line), Some(3), "{text}");
-        assert!(
-            refused.message.contains(&alternative),
-            "{text}: {refused:?}"
-        );
+        assert!(refused.message.contains(&alternative), "{text}: {refused:?}");
     }
 }
 
@@ -295,10 +273,7 @@ fn loops_and_output_have_limits() {
     let nested =
         |depth| "{% for a in (1..1) %}".repeat(depth) + "x" + &"{% endfor %}".repeat(depth);
     assert_eq!(render(&nested(32)), "x");
-    for text in [
-        nested(33),
-        format!("{{% if {}a %}}{{% endif %}}", "!".repeat(999)),
-    ] {
+    for text in [nested(33), format!("{{% if {}a %}}{{% endif %}}", "!".repeat(999))] {
         let refused = Template::parse_as(&text, Syntax::Liquid).unwrap_err();
         assert!(refused.message.contains("nests deeper"), "{refused:?}");
     }
@@ -312,8 +287,5 @@ fn a_link_built_in_a_loop_keeps_its_parameters() {
     );
     let marked = with_scope(ANN, |scope| text.mark(&Base::default(), scope)).unwrap();
     let query = "&n=Ann%20Lee".repeat(100);
-    assert_eq!(
-        marked.plain_text().unwrap(),
-        format!("https://a.org/?a=1{query}")
-    );
+    assert_eq!(marked.plain_text().unwrap(), format!("https://a.org/?a=1{query}"));
 }

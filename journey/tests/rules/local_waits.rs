@@ -19,37 +19,19 @@ fn every_form_of_wait_can_use_a_zone_and_weekdays() {
         ("{ days: 5, weekdays: [mon, tue] }", "7d"),
         ("{ weekdays: [mon], at: '09:00' }", "1h"),
         ("{ weekdays: [mon], at: '08:00' }", "7d"),
-        (
-            "{ weekdays: [mon], at: '09:00', zone: customer.tz }",
-            "6d16h",
-        ),
+        ("{ weekdays: [mon], at: '09:00', zone: customer.tz }", "6d16h"),
         ("{ weekdays: [wed] }", "2d"),
-        (
-            "{ date: 2026-01-10, at: '09:00', zone: customer.tz }",
-            "4d16h",
-        ),
+        ("{ date: 2026-01-10, at: '09:00', zone: customer.tz }", "4d16h"),
         ("{ date: 2026-01-10, at: '09:00', weekdays: [mon] }", "7d1h"),
         ("{ field: customer.due, zone: customer.tz }", "4d7h"),
-        (
-            "{ field: customer.due, offset: -1d, weekdays: [sun], at: '08:00' }",
-            "6d",
-        ),
+        ("{ field: customer.due, offset: -1d, weekdays: [sun], at: '08:00' }", "6d"),
         ("{ business: 1h, zone: customer.tz }", "17h"),
     ] {
         let text = after(wait);
-        assert_eq!(
-            due(&world(&text, &[("0s", IN_TOKYO)])),
-            [at(expected)],
-            "{wait}"
-        );
-        assert!(
-            compile(&text).features.contains(&Feature::LocalWaits),
-            "{wait}"
-        );
+        assert_eq!(due(&world(&text, &[("0s", IN_TOKYO)])), [at(expected)], "{wait}");
+        assert!(compile(&text).features.contains(&Feature::LocalWaits), "{wait}");
     }
-    let earlier = compile(&after(
-        "{ business: 1h, weekdays: [mon], zone: Asia/Tokyo }",
-    ));
+    let earlier = compile(&after("{ business: 1h, weekdays: [mon], zone: Asia/Tokyo }"));
     assert!(!earlier.features.contains(&Feature::LocalWaits));
 }
 
@@ -57,19 +39,10 @@ fn every_form_of_wait_can_use_a_zone_and_weekdays() {
 fn a_date_trigger_can_use_a_zone_and_weekdays() {
     let start = [("0s", IN_TOKYO)];
     for (keys, expected) in [
-        (
-            "at: '2026-01-10T09:00', zone: customer.tz",
-            vec![at("4d16h")],
-        ),
-        (
-            "at: '2026-01-10T09:00', zone: Asia/Tokyo, weekdays: [mon]",
-            vec![at("6d16h")],
-        ),
+        ("at: '2026-01-10T09:00', zone: customer.tz", vec![at("4d16h")]),
+        ("at: '2026-01-10T09:00', zone: Asia/Tokyo, weekdays: [mon]", vec![at("6d16h")]),
         ("at: customer.due, weekdays: [sun]", vec![at("5d16h")]),
-        (
-            "at: '2026-01-05T09:00', zone: customer.tz, if_past: skip",
-            vec![],
-        ),
+        ("at: '2026-01-05T09:00', zone: customer.tz, if_past: skip", vec![]),
     ] {
         let text = journey(&format!("{{ to: end, {keys} }}"));
         let world = world(&text, &start);
@@ -107,14 +80,9 @@ fn a_running_wait_follows_the_zone_but_never_into_the_past() {
 
 #[test]
 fn a_wait_that_has_ended_stays_over_in_another_zone() {
-    let text = journey(&format!(
-        "{{ to: end, after: {TOMORROW}, when: customer.ready }}"
-    ));
+    let text = journey(&format!("{{ to: end, after: {TOMORROW}, when: customer.ready }}"));
     let ready = r#"b.done attributes={"ready":true}"#;
-    let world = world(
-        &text,
-        &[("0s", IN_TOKYO), ("17h", TO_NEW_YORK), ("18h", ready)],
-    );
+    let world = world(&text, &[("0s", IN_TOKYO), ("17h", TO_NEW_YORK), ("18h", ready)]);
     assert!(world.execution().is_ended());
 }
 
@@ -139,10 +107,7 @@ fn mistakes_are_reported() {
         ("{ days: 1, weekdays: [] }", "would never end"),
         ("{ weekdays: [monday] }", "not a day of the week"),
         ("{ days: 1, zone: signal.data.zone }", "cannot use `signal`"),
-        (
-            "{ date: '2030-01-01T09:00:00Z', zone: customer.tz }",
-            "with a UTC offset",
-        ),
+        ("{ date: '2030-01-01T09:00:00Z', zone: customer.tz }", "with a UTC offset"),
     ] {
         let found = problems(&after(wait));
         assert!(found.contains(expected), "{wait}: {found}");

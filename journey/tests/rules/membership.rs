@@ -92,11 +92,7 @@ fn check(world: &mut World, steps: &[(&str, &str, bool)]) {
 fn notices(world: &World) -> Vec<String> {
     let all = world.simulation.notices().iter();
     all.filter_map(|notice| {
-        let word = if notice_of(&notice.signal.kind)?.1 {
-            "joined"
-        } else {
-            "left"
-        };
+        let word = if notice_of(&notice.signal.kind)?.1 { "joined" } else { "left" };
         Some(format!("{word} {}", notice.at.since(Time(START))))
     })
     .collect()
@@ -132,10 +128,7 @@ fn unknown_values_and_errors_exclude() {
     for when in ["customer.plan != 'pro'", "!(customer.plan == 'pro')"] {
         let mut world = world(when);
         check(&mut world, &[("0s", NAMED, false)]);
-        assert_eq!(
-            verdict(&world),
-            Verdict::Unknown(vec!["customer.plan".into()])
-        );
+        assert_eq!(verdict(&world), Verdict::Unknown(vec!["customer.plan".into()]));
         check(&mut world, &[("1s", FREE, true)]);
     }
     let mut failing = world("!(customer.plan > 5)");
@@ -148,21 +141,12 @@ fn unknown_values_and_errors_exclude() {
 #[test]
 fn a_new_signup_is_not_dormant_until_the_period_has_passed() {
     let mut world = world(IS_DORMANT);
-    check(
-        &mut world,
-        &[("0s", FREE, false), ("13d23h59m59s", "wait", false)],
-    );
+    check(&mut world, &[("0s", FREE, false), ("13d23h59m59s", "wait", false)]);
     assert!(matches!(verdict(&world), Verdict::Unknown(_)));
     assert_eq!(customer(&world).audiences.due(), Some(at("14d")));
-    check(
-        &mut world,
-        &[("14d", "wait", true), ("15d", "app.login", false)],
-    );
+    check(&mut world, &[("14d", "wait", true), ("15d", "app.login", false)]);
     check(&mut world, &[("29d", "wait", false), ("30d", "wait", true)]);
-    assert_eq!(
-        notices(&world),
-        ["joined 14d1m", "left 15d1m", "joined 29d1m0.000001s"]
-    );
+    assert_eq!(notices(&world), ["joined 14d1m", "left 15d1m", "joined 29d1m0.000001s"]);
 }
 
 #[test]
@@ -170,14 +154,8 @@ fn only_a_type_that_an_audience_asks_about_creates_a_record_by_itself() {
     let mut world = world(IS_DORMANT);
     world.step("0s", "web.page.viewed");
     assert!(world.simulation.customer(&key()).is_none());
-    check(
-        &mut world,
-        &[("10d", "app.login", false), ("20d", "wait", false)],
-    );
-    assert_eq!(
-        customer(&world).audiences.record().known_since,
-        Some(at("10d"))
-    );
+    check(&mut world, &[("10d", "app.login", false), ("20d", "wait", false)]);
+    assert_eq!(customer(&world).audiences.record().known_since, Some(at("10d")));
 }
 
 #[test]
@@ -194,29 +172,13 @@ fn a_comparison_with_now_changes_at_its_time() {
     let mut world =
         world("timestamp(customer.ends) - duration('24h') < now && now < timestamp(customer.ends)");
     let ends = |when| format!(r#"crm.updated attributes={{"ends":"{}"}}"#, at(when));
+    check(&mut world, &[("0s", &ends("3d"), false), ("2d", "wait", false), ("2d1s", "wait", true)]);
     check(
         &mut world,
-        &[
-            ("0s", &ends("3d"), false),
-            ("2d", "wait", false),
-            ("2d1s", "wait", true),
-        ],
-    );
-    check(
-        &mut world,
-        &[
-            ("2d1h", &ends("9d"), false),
-            ("8d1h", "wait", true),
-            ("9d", "wait", false),
-        ],
+        &[("2d1h", &ends("9d"), false), ("8d1h", "wait", true), ("9d", "wait", false)],
     );
     world.step("10d", "wait");
-    let expected = [
-        "joined 2d1m0.000001s",
-        "left 2d1h1m",
-        "joined 8d1m0.000001s",
-        "left 9d1m",
-    ];
+    let expected = ["joined 2d1m0.000001s", "left 2d1h1m", "joined 8d1m0.000001s", "left 9d1m"];
     assert_eq!(notices(&world), expected);
     assert_eq!(customer(&world).audiences.due(), None);
 }
@@ -225,15 +187,9 @@ fn a_comparison_with_now_changes_at_its_time() {
 fn identifiers_and_fields_named_indirectly_are_indexed_too() {
     const NAMED: &str = r#"crm.updated attributes={"field":"plan"}"#;
     let mut world = world("customer[customer.field] == 'pro'");
-    check(
-        &mut world,
-        &[("0s", NAMED, false), ("1s", PRO, true), ("2s", FREE, false)],
-    );
+    check(&mut world, &[("0s", NAMED, false), ("1s", PRO, true), ("2s", FREE, false)]);
     put(&mut world, "has(customer.email)");
-    check(
-        &mut world,
-        &[("3s", "app.login and=email:ada@example.org", true)],
-    );
+    check(&mut world, &[("3s", "app.login and=email:ada@example.org", true)]);
 }
 
 #[test]
@@ -276,27 +232,14 @@ fn a_tally_stays_small_however_many_signals_it_counts() {
     }
     assert!(is_member(&world));
     let tallies = &customer(&world).audiences.record().tallies;
-    assert!(
-        tallies.len() == 1 && tallies[0].slots.len() <= 101,
-        "{tallies:?}"
-    );
+    assert!(tallies.len() == 1 && tallies[0].slots.len() <= 101, "{tallies:?}");
 }
 
 #[test]
 fn a_change_that_is_undone_within_settle_is_never_announced() {
     let mut world = world(IS_PRO);
-    check(
-        &mut world,
-        &[("0s", PRO, true), ("59s", FREE, false), ("1h", PRO, true)],
-    );
-    check(
-        &mut world,
-        &[
-            ("2h", FREE, false),
-            ("2h30s", PRO, true),
-            ("3h", "wait", true),
-        ],
-    );
+    check(&mut world, &[("0s", PRO, true), ("59s", FREE, false), ("1h", PRO, true)]);
+    check(&mut world, &[("2h", FREE, false), ("2h30s", PRO, true), ("3h", "wait", true)]);
     assert_eq!(notices(&world), ["joined 1h1m"]);
 }
 
@@ -307,10 +250,7 @@ fn a_put_is_quiet_and_fills_its_periods_from_earlier_signals() {
     world.step("1d", r#"shop.order {"total":70}"#);
     world.step("2d", r#"shop.order {"total":40}"#);
     put(&mut world, "sum(shop.order, 10d, signal.data.total) > 100");
-    assert_eq!(
-        (is_member(&world), cause(&world)),
-        (true, Some(Cause::Definition))
-    );
+    assert_eq!((is_member(&world), cause(&world)), (true, Some(Cause::Definition)));
     put(&mut world, IS_PRO);
     assert!(!is_member(&world));
     put(&mut world, "happened(shop.order, 10d)");
@@ -335,10 +275,7 @@ fn a_record_that_the_sweep_reaches_late_is_evaluated_as_of_the_put() {
 
 #[test]
 fn an_edit_keeps_a_pending_notice_only_if_it_still_holds() {
-    for (when, expected) in [
-        ("customer.plan != 'free'", 1),
-        ("customer.plan == 'team'", 0),
-    ] {
+    for (when, expected) in [("customer.plan != 'free'", 1), ("customer.plan == 'team'", 0)] {
         let mut world = world(IS_PRO);
         world.step("0s", PRO);
         put(&mut world, when);
@@ -353,13 +290,7 @@ fn a_signal_over_a_day_old_is_quiet() {
     check(&mut world, &[("2d", &format!("{PRO} at=-1d1s"), true)]);
     assert_eq!(cause(&world), Some(Cause::Past));
     assert_quiet(&mut world);
-    check(
-        &mut world,
-        &[
-            ("3d", &format!("{FREE} at=-1d"), false),
-            ("4d", "wait", false),
-        ],
-    );
+    check(&mut world, &[("3d", &format!("{FREE} at=-1d"), false), ("4d", "wait", false)]);
     assert_eq!(notices(&world), ["left 3d1m"]);
 }
 
@@ -368,10 +299,7 @@ fn history_feeds_measures_and_moves_the_first_known_time_back_quietly() {
     let mut world = world(IS_DORMANT);
     check(&mut world, &[("0s", FREE, false)]);
     import(&mut world, "web.signup at=-20d");
-    assert_eq!(
-        (is_member(&world), cause(&world)),
-        (true, Some(Cause::Past))
-    );
+    assert_eq!((is_member(&world), cause(&world)), (true, Some(Cause::Past)));
     import(&mut world, "app.login at=-15d");
     assert!(is_member(&world), "the period is measured from the present");
     import(&mut world, "app.login at=-10d");
@@ -424,12 +352,7 @@ fn a_refused_entry_is_recorded() {
     let mut world = world(IS_PRO);
     check(
         &mut world,
-        &[
-            ("0s", PRO, true),
-            ("1h", FREE, false),
-            ("2h", PRO, true),
-            ("3h", "wait", true),
-        ],
+        &[("0s", PRO, true), ("1h", FREE, false), ("2h", PRO, true), ("3h", "wait", true)],
     );
     assert_eq!(cause(&world), Some(Cause::Refused));
     assert_eq!(world.simulation.executions().count(), 1);
@@ -441,22 +364,14 @@ fn a_workspace_has_room_for_200_audiences_and_50_measures() {
     let mut save = |number: usize, when: &str| {
         let text = format!("audience: a{number}\nwhen: {when}");
         let audience = Arc::new(Audience::parse(&text).expect("an audience"));
-        world
-            .simulation
-            .save_audience(audience)
-            .err()
-            .unwrap_or_default()
+        world.simulation.save_audience(audience).err().unwrap_or_default()
     };
     let counting = |days: usize| format!("count(shop.order, {days}d) > 1");
     for number in 1..=50 {
         assert_eq!(save(number, &counting(number)), "");
     }
     assert!(save(51, &counting(51)).contains("the limit is 50"));
-    assert_eq!(
-        save(50, &counting(51)),
-        "",
-        "an edit frees the measure that it replaces"
-    );
+    assert_eq!(save(50, &counting(51)), "", "an edit frees the measure that it replaces");
     for number in 51..=200 {
         assert_eq!(save(number, &counting(1)), "");
     }

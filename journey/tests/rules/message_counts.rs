@@ -47,16 +47,10 @@ fn each_message_is_counted_once_with_its_latest_result() {
     ] {
         world.step("1m", step);
         let mut tally: Tally = Tally::default();
-        each_event(&world, |before, events| {
-            tally.count_messages("w", before, events, true, true)
-        });
+        each_event(&world, |before, events| tally.count_messages("w", before, events, true, true));
         let mut messages = tally.total("w", "j", 0).messages;
         let counts = messages.remove("stage/one/enter/0").unwrap_or_default();
-        assert_eq!(
-            (counts.sent, counts.skipped, counts.failed),
-            expected,
-            "{step}"
-        );
+        assert_eq!((counts.sent, counts.skipped, counts.failed), expected, "{step}");
         assert!(messages.is_empty(), "{messages:?}");
     }
 }

@@ -48,11 +48,7 @@ fn an_ending_withdraws_everything_but_its_own_messages() {
                 Standing::Withdrawn(_)
             )
         };
-        assert_eq!(
-            messages.map(|action| is_withdrawn(&action.place)),
-            withdrawn,
-            "{when} {what}"
-        );
+        assert_eq!(messages.map(|action| is_withdrawn(&action.place)), withdrawn, "{when} {what}");
         if when == "6d" {
             assert!(!is_withdrawn(&compiled.deadlines[0].escalate[0].place));
         }

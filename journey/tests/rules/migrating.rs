@@ -132,15 +132,9 @@ impl Run {
             }
             filled = backfill.finish().map_err(|refusal| refusal.text)?;
         }
-        let versions = Versions {
-            migration: &migration,
-            old: &old,
-            new: &new,
-        };
-        let (order, moment) = (
-            command(CommandKind::Migrate(Box::new(migration.clone()))),
-            Moment::now(self.now),
-        );
+        let versions = Versions { migration: &migration, old: &old, new: &new };
+        let (order, moment) =
+            (command(CommandKind::Migrate(Box::new(migration.clone()))), Moment::now(self.now));
         let events = migrate(versions, state, customer, &order, &filled, moment);
         let events = events.map_err(|refusal| refusal.text)?;
         let predicted = preview(versions, state, customer, &filled, moment);
@@ -179,9 +173,7 @@ impl Run {
 
     /// The hours since the start at which actions were created, from the last migration on.
     pub fn action_hours(&self) -> Vec<i64> {
-        let actions = self
-            .events()
-            .filter(|e| matches!(e.what, EventKind::Action(_)));
+        let actions = self.events().filter(|e| matches!(e.what, EventKind::Action(_)));
         actions.map(|e| (e.at.0 - START) / 3_600_000_000).collect()
     }
 }

@@ -61,17 +61,10 @@ fn timers_follow_their_counterparts() {
             "one/0 19d, one/1 14d",
             "one/0 14d, one/1 9d",
         ),
-        (
-            plain(STAY),
-            ways("{ to: won, at: a.b.date }"),
-            "one/0 10d",
-            "one/0 10d",
-        ),
+        (plain(STAY), ways("{ to: won, at: a.b.date }"), "one/0 10d", "one/0 10d"),
         (
             with(&format!("repeat: [{{ every: 2d, {a} }}]")),
-            with(&format!(
-                "repeat: [{{ every: 7d, {b} }}, {{ every: 2d, {a} }}]"
-            )),
+            with(&format!("repeat: [{{ every: 7d, {b} }}, {{ every: 2d, {a} }}]")),
             "one/repeat/0 12d, one/repeat/1 6d #3",
             "one/repeat/0 7d, one/repeat/1 6d #3",
         ),
@@ -105,10 +98,7 @@ fn timers_follow_their_counterparts() {
         ),
         (
             journey("deadline: { after: 40d }", STAY),
-            journey(
-                "deadline: [{ after: 10d, move: two }, { after: 60d }]",
-                STAY,
-            ),
+            journey("deadline: [{ after: 10d, move: two }, { after: 60d }]", STAY),
             "deadline/0 15d, deadline/1 40d",
             "deadline/0 10d, deadline/1 60d",
         ),
@@ -131,14 +121,8 @@ fn the_visit_continues_without_entering_or_leaving() {
     let after = &run.migrate(&new, "one=first").state;
     assert_eq!((after.version, &*after.visit.stage), (2, "first"));
     assert_eq!(after.id("w"), before.id("w"));
-    assert_eq!(
-        (after.visit.number, after.visit.began),
-        (1, before.visit.began)
-    );
-    assert_eq!(
-        (&after.hold, &after.waiting),
-        (&before.hold, &before.waiting)
-    );
+    assert_eq!((after.visit.number, after.visit.began), (1, before.visit.began));
+    assert_eq!((&after.hold, &after.waiting), (&before.hold, &before.waiting));
     assert_eq!(after.owed.len(), 1);
     let action = &after.owed[0].action;
     assert_eq!(*action, before.owed[0].action);
@@ -147,47 +131,28 @@ fn the_visit_continues_without_entering_or_leaving() {
 
     run.send("resume");
     let [old, new] = [1, 2].map(|version| run.tally.total("w", "j", version));
-    assert_eq!(
-        (old.active(), old.migrated_out(), old.stages["one"].here),
-        (0, 1, 0)
-    );
+    assert_eq!((old.active(), old.migrated_out(), old.stages["one"].here), (0, 1, 0));
     assert_eq!((new.migrated_in(), new.stages["first"].completed), (1, 1));
 }
 
 #[test]
 fn an_execution_that_cannot_continue_is_refused() {
-    let old = journey(
-        "variables: { n: { type: text, from: signal.data.n } }",
-        STAY,
-    );
+    let old = journey("variables: { n: { type: text, from: signal.data.n } }", STAY);
     for (new, options, problem) in [
         (old.replace("one", "first"), "", "`one` has no counterpart"),
         (old.clone(), "one=lost", "which is an end"),
         (old.clone(), "one=tow", "not a stage of version 2"),
-        (
-            old.replace("text", "number"),
-            "",
-            "`n` does not fit its type",
-        ),
+        (old.replace("text", "number"), "", "`n` does not fit its type"),
         (old.replace("text", "time"), "", "expected a time"),
-        (
-            format!("{old}instance_key: signal.data.n"),
-            "",
-            "`instance_key`",
-        ),
+        (format!("{old}instance_key: signal.data.n"), "", "`instance_key`"),
     ] {
         let mut run = Run::start(&old, r#"{"n":"secret"}"#);
         let refusal = run.try_migrate(&new, options).expect_err(problem);
-        assert!(
-            refusal.contains(problem) && !refusal.contains("secret"),
-            "{refusal}"
-        );
+        assert!(refusal.contains(problem) && !refusal.contains("secret"), "{refusal}");
     }
     let keyed = |key: &str| format!("{old}instance_key: signal.data.{key}");
     let mut run = Run::start(&keyed("n"), r#"{"n":"7"}"#);
-    let refusal = run
-        .try_migrate(&keyed("cart"), "")
-        .expect_err("another key");
+    let refusal = run.try_migrate(&keyed("cart"), "").expect_err("another key");
     assert!(refusal.contains("`instance_key`"), "{refusal}");
 }
 
@@ -220,11 +185,8 @@ fn an_action_that_stays_is_not_repeated() {
 
 #[test]
 fn a_kept_timer_follows_its_date_only_when_that_moves() {
-    let version = |time| {
-        ways(&format!(
-            "{{ to: won, at: '{time}' }}, {{ to: lost, when: a.b.n > 9 }}"
-        ))
-    };
+    let version =
+        |time| ways(&format!("{{ to: won, at: '{time}' }}, {{ to: lost, when: a.b.n > 9 }}"));
     let mut run = Run::start(&version("a.b.date"), DATE);
     run.until("1d");
     run.migrate(&version(r#"timestamp(a.b.date) + duration("48h")"#), "");
@@ -255,9 +217,7 @@ fn a_late_signal_counts_once_a_holiday_extends_the_window() {
     for trigger in ["all", "sequence"] {
         let text = |extra: &str| {
             let within = format!("within: {{ business: 4h{extra} }}");
-            ways(&format!(
-                "{{ to: two, {trigger}: [a.b.x, a.b.y], {within} }}"
-            ))
+            ways(&format!("{{ to: two, {trigger}: [a.b.x, a.b.y], {within} }}"))
         };
         let mut run = Run::start(&text(""), "");
         run.until("7h").send("a.b.x");
@@ -268,11 +228,7 @@ fn a_late_signal_counts_once_a_holiday_extends_the_window() {
 
 #[test]
 fn repeats_keep_their_distance() {
-    let every = |time| {
-        with(&format!(
-            "repeat: [{{ every: {time}, do: [{{ log: a }}] }}]"
-        ))
-    };
+    let every = |time| with(&format!("repeat: [{{ every: {time}, do: [{{ log: a }}] }}]"));
     let mut added = Run::start(&plain(STAY), "");
     added.until("23h").migrate(&every("1d"), "").until("3d");
     assert_eq!(added.action_hours(), [47, 71]);
@@ -280,34 +236,24 @@ fn repeats_keep_their_distance() {
     slower.until("5d").migrate(&every("7d"), "").until("14d");
     assert_eq!(slower.action_hours(), [6 * 24, 13 * 24]);
     let mut overdue = Run::start(&plain(STAY), "");
-    overdue
-        .until("100h")
-        .migrate(&every("1d"), "recompute")
-        .until("5d");
+    overdue.until("100h").migrate(&every("1d"), "recompute").until("5d");
     assert_eq!(overdue.action_hours(), [100, 120]);
 }
 
 #[test]
 fn reminders_remember_the_rounds_that_were_sent() {
-    let remind = |by| {
-        with(&format!(
-            "remind: [{{ before: a.b.date, by: [{by}], do: [{{ log: soon }}] }}]"
-        ))
-    };
+    let remind =
+        |by| with(&format!("remind: [{{ before: a.b.date, by: [{by}], do: [{{ log: soon }}] }}]"));
     let mut run = Run::start(&remind("7d, 1d"), DATE);
     let old = run.compiled.clone();
-    run.until("3d")
-        .migrate(&remind("5d, 7d, 1d").replace("one", "first"), "one=first");
+    run.until("3d").migrate(&remind("5d, 7d, 1d").replace("one", "first"), "one=first");
     let owed = &run.state.owed[0];
     let seen = run.state.as_seen_by(&owed.action);
     assert_eq!(outdated(&old, &seen, &run.customer, owed, at("3d")), None);
     assert_eq!(run.until("20d").action_hours(), [5 * 24, 9 * 24]);
 
     let mut later = Run::start(&remind("7d, 1d"), DATE);
-    later
-        .until("3d")
-        .migrate(&remind("6d, 1d"), "")
-        .until("20d");
+    later.until("3d").migrate(&remind("6d, 1d"), "").until("20d");
     assert_eq!(later.action_hours(), [9 * 24]);
 }
 
@@ -325,9 +271,7 @@ fn a_changed_trigger_counts_the_signals_of_the_visit() {
     }
     let absent = |time| ways(&format!("{{ to: lost, absent: a.b.p, within: {time} }}"));
     let mut run = Run::start(&absent("3d"), "");
-    run.send("a.b.p")
-        .migrate(&absent("4d"), "recompute")
-        .until("9d");
+    run.send("a.b.p").migrate(&absent("4d"), "recompute").until("9d");
     assert_eq!(run.state.visit.stage, "one");
 }
 
@@ -343,10 +287,7 @@ fn new_values_are_filled_from_the_signals_that_were_processed() {
     assert_eq!(run.state.facts["a.b.x"].value, Value::Int(3));
     assert_eq!(run.state.vars["n"], Value::Int(3));
     run.send("resume");
-    assert_eq!(
-        (&run.state.vars["n"], run.state.status),
-        (&Value::Int(4), Status::Completed)
-    );
+    assert_eq!((&run.state.vars["n"], run.state.status), (&Value::Int(4), Status::Completed));
 
     let mut incomplete = Run::start(&plain(STAY), "");
     incomplete.send("a.b.changed").decisions.remove(0);
@@ -357,21 +298,14 @@ fn new_values_are_filled_from_the_signals_that_were_processed() {
 #[test]
 fn conditions_are_tried_unless_the_execution_is_held() {
     let exit = journey("exit: [{ when: a.b.x > 0 }]", STAY);
-    for (new, status) in [
-        (exit, Status::Exited),
-        (ways("{ to: won, when: a.b.x > 0 }"), Status::Completed),
-    ] {
+    for (new, status) in
+        [(exit, Status::Exited), (ways("{ to: won, when: a.b.x > 0 }"), Status::Completed)]
+    {
         let mut run = Run::start(&plain(STAY), r#"{"x":1}"#);
         let mut held = run.clone();
         assert!(run.try_migrate(&new, "").expect("a plan").moves);
         assert_eq!(run.state.status, status);
-        assert!(
-            !held
-                .send("hold")
-                .try_migrate(&new, "")
-                .expect("a plan")
-                .moves
-        );
+        assert!(!held.send("hold").try_migrate(&new, "").expect("a plan").moves);
         assert_eq!(held.state.status, Status::Held);
         assert_eq!(held.send("resume").state.status, status);
     }
@@ -382,19 +316,9 @@ fn the_plan_includes_timers_that_would_be_overdue() {
     let old = ways("{ to: lost, after: 14d }, { to: two, after: 20d }");
     let new = ways("{ to: lost, after: 3d, do: [{ log: bye }] }, { to: won, at: a.b.date }");
     let mut run = Run::start(&old, "");
-    let plan = run
-        .until("5d")
-        .try_migrate(&new, "recompute")
-        .expect("a plan");
+    let plan = run.until("5d").try_migrate(&new, "recompute").expect("a plan");
     let fates: Vec<TimerFate> = plan.timers.iter().map(|timer| timer.fate).collect();
-    assert_eq!(
-        fates,
-        [
-            TimerFate::Rescheduled,
-            TimerFate::Dropped,
-            TimerFate::Unscheduled
-        ]
-    );
+    assert_eq!(fates, [TimerFate::Rescheduled, TimerFate::Dropped, TimerFate::Unscheduled]);
     assert!(plan.moves && plan.actions.len() == 1, "{plan:?}");
 }
 

@@ -83,18 +83,8 @@ fn an_older_value_is_not_a_change() {
         DESK,
         &[
             ("0s", r#"a.start {"order":"o-1"}"#, "started one", "*"),
-            (
-                "2h",
-                r#"a.x {"order":"o-1","state":"b"}"#,
-                "recorded",
-                r#"var state="b""#,
-            ),
-            (
-                "3h",
-                r#"a.x {"order":"o-1","state":"a"} at=-2h"#,
-                "unmatched",
-                "unmatched a.x",
-            ),
+            ("2h", r#"a.x {"order":"o-1","state":"b"}"#, "recorded", r#"var state="b""#),
+            ("3h", r#"a.x {"order":"o-1","state":"a"} at=-2h"#, "unmatched", "unmatched a.x"),
         ],
     );
 }

@@ -74,10 +74,7 @@ fn notices_start_move_and_end_executions_once_they_have_settled() {
             format!("saw one/0 #1 | {moved}"),
         ),
     ] {
-        let text = journey(
-            "entry: [{ on: a.start }]",
-            &format!("{{ to: two, {trigger} }}"),
-        );
+        let text = journey("entry: [{ on: a.start }]", &format!("{{ to: two, {trigger} }}"));
         let steps = [
             ("0s", "a.start", "start one 1"),
             ("0s", JOIN, ""),
@@ -91,10 +88,7 @@ fn notices_start_move_and_end_executions_once_they_have_settled() {
 
 #[test]
 fn a_notice_passes_by_the_executions_that_do_not_name_it() {
-    let listener = journey(
-        "entry: [{ joins: pro, per_day: 9 }]",
-        "{ to: two, on: a.done }",
-    );
+    let listener = journey("entry: [{ joins: pro, per_day: 9 }]", "{ to: two, on: a.done }");
     let bystander = journey("entry: [{ on: a.start }]", "{ to: two, on: a.done }");
     let bystander = bystander.replace("journey: j", "journey: other");
     events(
@@ -119,10 +113,7 @@ fn a_notice_passes_by_the_executions_that_do_not_name_it() {
         ],
     );
     events(
-        &[&journey(
-            "entry: [{ on: a.start }]",
-            "{ to: two, joins: pro }",
-        )],
+        &[&journey("entry: [{ on: a.start }]", "{ to: two, joins: pro }")],
         &[
             ("0s", JOIN, ""),
             ("30s", "a.start", "start one 1"),
@@ -157,10 +148,8 @@ fn notices_start_a_journey_once_in_24_hours_whatever_reentry_says() {
 
 #[test]
 fn per_day_starts_again_each_day_and_combines_with_at_most() {
-    let text = journey(
-        "entry: [{ on: a.start, per_day: 2, at_most: 3 }]",
-        "{ to: two, on: a.done }",
-    );
+    let text =
+        journey("entry: [{ on: a.start, per_day: 2, at_most: 3 }]", "{ to: two, on: a.done }");
     let today = "refused: entry rule 1 is full for today (`per_day: 2`)";
     let ever = "refused: entry rule 1 is full (`at_most: 3`)";
     check(
@@ -174,13 +163,8 @@ fn per_day_starts_again_each_day_and_combines_with_at_most() {
         ],
     );
 
-    let in_tokyo = Known {
-        time_zone: "Asia/Tokyo".to_owned(),
-        ..Known::default()
-    };
-    let compiled = Journey::compile(&text, &in_tokyo)
-        .expect("a journey")
-        .compiled;
+    let in_tokyo = Known { time_zone: "Asia/Tokyo".to_owned(), ..Known::default() };
+    let compiled = Journey::compile(&text, &in_tokyo).expect("a journey").compiled;
     let day = |when| compiled.daily_cap(&compiled.entry[0], at(when));
     assert_eq!(day("0s"), day("6h59m59s"));
     assert_ne!(day("0s"), day("7h"));
@@ -188,10 +172,7 @@ fn per_day_starts_again_each_day_and_combines_with_at_most() {
 
 #[test]
 fn a_join_beyond_per_day_is_not_retried() {
-    let text = journey(
-        "entry: [{ joins: pro, per_day: 1 }]",
-        "{ to: two, on: a.done }",
-    );
+    let text = journey("entry: [{ joins: pro, per_day: 1 }]", "{ to: two, on: a.done }");
     events(
         &[&text],
         &[
@@ -207,15 +188,9 @@ fn a_join_beyond_per_day_is_not_retried() {
 
 #[test]
 fn in_audience_tests_the_membership_without_waiting_for_settle() {
-    let text = journey(
-        "entry: [{ on: a.start, when: in_audience(pro) }]",
-        "{ to: two, on: a.done }",
-    );
-    let steps = [
-        ("0s", "a.start", ""),
-        ("0s", JOIN, ""),
-        ("0s", "a.start", "start one 1"),
-    ];
+    let text =
+        journey("entry: [{ on: a.start, when: in_audience(pro) }]", "{ to: two, on: a.done }");
+    let steps = [("0s", "a.start", ""), ("0s", JOIN, ""), ("0s", "a.start", "start one 1")];
     events(&[&text], &steps);
 }
 
@@ -324,21 +299,14 @@ fn a_message_waits_for_the_sweep_if_a_new_revision_may_exclude_its_customer() {
         let edited = parse(&format!("audience: pro\nwhen: customer.plan {condition}"));
         let screen = Screen {
             catalog: &Edited(Audiences::default().with(edited, at("6m"))),
-            customer: world
-                .simulation
-                .customer(&execution.customer)
-                .expect("a customer"),
+            customer: world.simulation.customer(&execution.customer).expect("a customer"),
             execution,
             is_channel: &|_| false,
             is_swept: &|| is_swept,
             now: at("7m"),
             resumed: None,
         };
-        assert_eq!(
-            screen.of(&execution.owed[0]).standing,
-            expected,
-            "{condition}"
-        );
+        assert_eq!(screen.of(&execution.owed[0]).standing, expected, "{condition}");
     }
 }
 
@@ -376,48 +344,16 @@ fn mistakes_are_reported() {
     let exit = format!("{START}, exit: [{{ when: '!in_audience(pro)' }}]");
     for (keys, transitions, expected) in [
         ("entry: [{ joins: pro }]", DONE, "needs `per_day`"),
-        (
-            "entry: [{ leaves: pro, at_most: 5 }]",
-            DONE,
-            "needs `per_day`",
-        ),
+        ("entry: [{ leaves: pro, at_most: 5 }]", DONE, "needs `per_day`"),
         ("entry: [{ date: customer.d }]", DONE, "needs `per_day`"),
-        (
-            "entry: [{ per_day: 5 }]",
-            DONE,
-            "needs `on`, `joins`, `leaves` or `date`",
-        ),
-        (
-            "entry: [{ joins: pro, per_day: 100001 }]",
-            DONE,
-            "`per_day` is 100001",
-        ),
-        (
-            "entry: [{ on: a.b, joins: pro, per_day: 1 }]",
-            DONE,
-            "cannot be combined",
-        ),
-        (
-            "entry: [{ on: customer.pro.joined }]",
-            DONE,
-            "cannot be a signal type",
-        ),
-        (
-            START,
-            "{ to: two, joins: pro, after: 1d }",
-            "found joins and after",
-        ),
+        ("entry: [{ per_day: 5 }]", DONE, "needs `on`, `joins`, `leaves` or `date`"),
+        ("entry: [{ joins: pro, per_day: 100001 }]", DONE, "`per_day` is 100001"),
+        ("entry: [{ on: a.b, joins: pro, per_day: 1 }]", DONE, "cannot be combined"),
+        ("entry: [{ on: customer.pro.joined }]", DONE, "cannot be a signal type"),
+        (START, "{ to: two, joins: pro, after: 1d }", "found joins and after"),
         (START, "{ to: two, joins: [pro, pro] }", "named twice"),
-        (
-            START,
-            "{ to: two, all: [{ where: 'true' }] }",
-            "needs `on`, `joins` or `leaves`",
-        ),
-        (
-            START,
-            "{ to: two, when: 'count(a.b, 1d) > 1' }",
-            "only an audience can use",
-        ),
+        (START, "{ to: two, all: [{ where: 'true' }] }", "needs `on`, `joins` or `leaves`"),
+        (START, "{ to: two, when: 'count(a.b, 1d) > 1' }", "only an audience can use"),
         (START, "{ to: two, when: in_audience(pro) }", NOT_WOKEN),
         (exit.as_str(), DONE, NOT_WOKEN),
     ] {
@@ -433,25 +369,13 @@ fn publishing_needs_the_audiences_and_the_feature() {
     let received = ["a.start", "a.done"].map(|kind| (kind.to_owned(), Fields::default()));
     let known = Known {
         audiences: Some(["dormant".to_owned()].into()),
-        seen: Some(Seen {
-            types: received.into(),
-            ..Seen::default()
-        }),
+        seen: Some(Seen { types: received.into(), ..Seen::default() }),
         ..Known::default()
     };
     for (keys, transitions) in [
-        (
-            "entry: [{ joins: dormant, per_day: 1 }]",
-            "{ to: two, on: a.done }",
-        ),
-        (
-            "entry: [{ on: a.start }]",
-            "{ to: two, all: [a.done, { leaves: dormant }] }",
-        ),
-        (
-            "entry: [{ on: a.start, when: in_audience(dormant) }]",
-            "{ to: two, on: a.done }",
-        ),
+        ("entry: [{ joins: dormant, per_day: 1 }]", "{ to: two, on: a.done }"),
+        ("entry: [{ on: a.start }]", "{ to: two, all: [a.done, { leaves: dormant }] }"),
+        ("entry: [{ on: a.start, when: in_audience(dormant) }]", "{ to: two, on: a.done }"),
     ] {
         let text = journey(keys, transitions);
         let checked = Journey::compile(&text, &known).expect("a journey");
@@ -479,10 +403,7 @@ fn explanations_name_audiences_and_dates_rather_than_signal_types() {
                 exit: [{ leaves: pro }]";
     let text = journey(keys, "{ to: two, on: a.done }");
     let compiled = compile(&text);
-    let plain = compile(&journey(
-        "entry: [{ on: a.start }]",
-        "{ to: two, on: a.done }",
-    ));
+    let plain = compile(&journey("entry: [{ on: a.start }]", "{ to: two, on: a.done }"));
     let preview = changes(Some(&plain), &compiled).journey.into_iter();
     let preview = Vec::from_iter(preview.map(|change| change.text)).join("\n");
     for shown in [mermaid(&compiled), preview] {
@@ -516,8 +437,5 @@ stages:
     let found = order(&compile(text));
     assert_eq!(found.kinds, ["a.first", "a.second"]);
     assert_eq!(found.starts, ["a.first"]);
-    assert_eq!(
-        found.follows,
-        [("a.first".to_owned(), "a.second".to_owned())]
-    );
+    assert_eq!(found.follows, [("a.first".to_owned(), "a.second".to_owned())]);
 }

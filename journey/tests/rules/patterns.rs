@@ -43,20 +43,10 @@ fn an_all_pattern_fires_in_any_order_within_its_window() {
         &[
             enter,
             ("1h", r#"p.b {"ok":true}"#, "unmatched", "saw one/0 #1"),
-            (
-                "25h",
-                r#"p.a {"ok":true}"#,
-                "unmatched",
-                "forgot one/0 | unmatched p.a",
-            ),
+            ("25h", r#"p.a {"ok":true}"#, "unmatched", "forgot one/0 | unmatched p.a"),
             ("26h", r#"p.b {"ok":true}"#, "unmatched", "unmatched p.b"),
             // A new visit starts over.
-            (
-                "27h",
-                "a.again",
-                "moved one -> one",
-                "one>one 2 (signal one/2)",
-            ),
+            ("27h", "a.again", "moved one -> one", "one>one 2 (signal one/2)"),
             ("28h", r#"p.b {"ok":true}"#, "unmatched", "saw one/0 #1"),
             ("29h", r#"p.a {"ok":true}"#, "moved one -> all", "*"),
         ],

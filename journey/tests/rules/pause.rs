@@ -21,11 +21,7 @@ fn paused(mut world: World, steps: &[&str]) -> World {
 }
 
 fn stages(world: &World) -> Vec<String> {
-    world
-        .simulation
-        .executions()
-        .map(|e| e.visit.stage.clone())
-        .collect()
+    world.simulation.executions().map(|e| e.visit.stage.clone()).collect()
 }
 
 fn activated(mut world: World) -> Vec<String> {
@@ -36,10 +32,7 @@ fn activated(mut world: World) -> Vec<String> {
 fn linking(journey: &str) -> World {
     let mut world = World::new(&[journey]);
     let names = vec!["id".to_owned(), "device".to_owned()];
-    world.simulation.link_identifiers(Settings {
-        names,
-        ..Settings::default()
-    });
+    world.simulation.link_identifiers(Settings { names, ..Settings::default() });
     world
 }
 
@@ -51,12 +44,7 @@ fn from_device(world: &mut World, when: &str, kind: &str) {
 
 #[test]
 fn any_sequence_ends_as_it_would_without_the_pause() {
-    const STEPS: [&str; 4] = [
-        "cart.updated",
-        "order.placed",
-        "web.viewed",
-        "cart.updated at=-10m",
-    ];
+    const STEPS: [&str; 4] = ["cart.updated", "order.placed", "web.viewed", "cart.updated at=-10m"];
     for mode in ["after_exit", "never", "concurrent"] {
         let journey = format!("{CART}reentry: {{ mode: {mode} }}");
         for number in 0..512_usize {
@@ -93,9 +81,8 @@ fn only_a_customer_who_has_not_paid_gets_the_message() {
 #[test]
 fn entries_get_the_corrected_version_and_its_cap() {
     let mut world = paused(World::new(&[CART]), &["cart.updated", "cart.updated of=bo"]);
-    let corrected = CART
-        .replace("shopping", "browsing")
-        .replace("cart.updated", "cart.updated, at_most: 1");
+    let corrected =
+        CART.replace("shopping", "browsing").replace("cart.updated", "cart.updated, at_most: 1");
     world.simulation.publish(compile(&corrected));
     assert_eq!(activated(world), ["browsing"]);
 }
@@ -147,10 +134,7 @@ fn merged_customers_enter_once() {
 
 #[test]
 fn an_imported_row_that_merges_held_runs_keeps_their_signals_in_order() {
-    for (own, other) in [
-        ("order.placed", "cart.emptied"),
-        ("cart.emptied", "order.placed"),
-    ] {
+    for (own, other) in [("order.placed", "cart.emptied"), ("cart.emptied", "order.placed")] {
         let mut world = linking(&CART.replace("after: 7d", "on: cart.emptied"));
         world.step("0s", "cart.updated");
         from_device(&mut world, "1s", "cart.updated");
@@ -160,11 +144,7 @@ fn an_imported_row_that_merges_held_runs_keeps_their_signals_in_order() {
         row.history = true;
         world.simulation.signal(&row);
         world.simulation.end_history(false);
-        let expected = if own == "order.placed" {
-            "paid"
-        } else {
-            "lost"
-        };
+        let expected = if own == "order.placed" { "paid" } else { "lost" };
         assert!(activated(world).contains(&expected.to_owned()), "{own}");
     }
 }
@@ -291,22 +271,13 @@ fn endings(journey: &str, steps: &[(u32, &str)], from: usize) -> Vec<String> {
     world.step(&format!("{}m", minute + 90), "wait");
     world.simulation.activate("cart", false);
     world.step("99d", "wait");
-    assert!(
-        world
-            .simulation
-            .customer(&key())
-            .is_none_or(|c| c.waiting.is_empty())
-    );
+    assert!(world.simulation.customer(&key()).is_none_or(|c| c.waiting.is_empty()));
     stages(&world)
 }
 
 const CARTS: [&str; 2] = [r#"cart.updated {"n":1}"#, r#"cart.updated {"n":2}"#];
 const ORDERS: [&str; 2] = [r#"order.placed {"n":1}"#, r#"order.placed {"n":2}"#];
-const SETTINGS: [&str; 3] = [
-    "",
-    "instance_key: signal.data.n",
-    "reentry: { mode: concurrent }",
-];
+const SETTINGS: [&str; 3] = ["", "instance_key: signal.data.n", "reentry: { mode: concurrent }"];
 
 #[test]
 fn a_second_cart_does_not_use_up_the_first_ones_order() {
@@ -325,12 +296,7 @@ fn a_second_cart_does_not_use_up_the_first_ones_order() {
 #[test]
 fn a_purchase_overtakes_a_signal_for_a_later_stage() {
     let journey = slow_cart("exit: [{ on: till.paid }]");
-    let steps = [
-        (0, CARTS[0]),
-        (300, ORDERS[0]),
-        (1, CARTS[0]),
-        (1, "till.paid"),
-    ];
+    let steps = [(0, CARTS[0]), (300, ORDERS[0]), (1, CARTS[0]), (1, "till.paid")];
     assert_eq!(endings(&journey, &steps, 0), ["new"]);
 }
 

@@ -45,21 +45,12 @@ stages:
 
 /// Random steps, each a delay in hours followed by an input.
 fn steps() -> impl Strategy<Value = Vec<(u32, String)>> {
-    let kinds = [
-        "a.start", "a.up", "a.p", "a.q", "a.back", "a.end", "a.gone", "x.y",
-    ];
+    let kinds = ["a.start", "a.up", "a.p", "a.q", "a.back", "a.end", "a.gone", "x.y"];
     let signal = (prop::sample::select(kinds.to_vec()), 0..6, 0..4u32).prop_map(|(kind, n, id)| {
         // Reuse some IDs, to produce duplicates.
-        let id = if id == 0 {
-            String::new()
-        } else {
-            format!(" id=twice-{kind}-{id}")
-        };
-        let tells = if kind == "x.y" {
-            format!(r#" attributes={{"tier":{n}}}"#)
-        } else {
-            String::new()
-        };
+        let id = if id == 0 { String::new() } else { format!(" id=twice-{kind}-{id}") };
+        let tells =
+            if kind == "x.y" { format!(r#" attributes={{"tier":{n}}}"#) } else { String::new() };
         format!(r#"{kind} {{"n":{n}}}{id}{tells}"#)
     });
     let by_hand = prop::sample::select(vec![

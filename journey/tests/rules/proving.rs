@@ -23,11 +23,7 @@ fn tried(tests: &str, compiled: &Arc<Compiled>) -> Trial<String> {
         |step| {
             let stage = step.execution.as_ref().map(|(e, _)| e.visit.stage.clone());
             let receipt = step.receipt.unwrap_or("-");
-            Ok(format!(
-                "{} {receipt} {}",
-                step.line,
-                stage.unwrap_or_default()
-            ))
+            Ok(format!("{} {receipt} {}", step.line, stage.unwrap_or_default()))
         },
     )
 }
@@ -162,12 +158,7 @@ stages:
 
 /// The text to replace, its replacement, the stage (if any) and the expected description.
 const CHANGES: [(&str, &str, &str, &str); 10] = [
-    (
-        "after: 11d",
-        "after: 5d",
-        "nudged",
-        "transition 2: after 5d (was: after 11d)",
-    ),
+    ("after: 11d", "after: 5d", "nudged", "transition 2: after 5d (was: after 11d)"),
     (
         "reentry: { mode: after_exit, wait: 1d }",
         "reentry: { mode: never }",
@@ -180,18 +171,8 @@ const CHANGES: [(&str, &str, &str, &str); 10] = [
         "applied",
         "time after which it is stalled: 9d (was: 7d)",
     ),
-    (
-        "template: welcome",
-        "template: hello",
-        "applied",
-        "action 1 on entering: with ",
-    ),
-    (
-        "    stalled_after: 7d\n",
-        "",
-        "applied",
-        "removed time after which it is stalled: 7d",
-    ),
+    ("template: welcome", "template: hello", "applied", "action 1 on entering: with "),
+    ("    stalled_after: 7d\n", "", "applied", "removed time after which it is stalled: 7d"),
     (
         "      - { to: abandoned, on: crm.lead.lost }\n",
         "      - { to: abandoned, on: crm.lead.lost }\n      - { to: expired, after: 40d }\n",
@@ -204,47 +185,28 @@ const CHANGES: [(&str, &str, &str, &str); 10] = [
         "nudged",
         "transition 2: to `expired` (was: to `abandoned`)",
     ),
-    (
-        "title: Quick loan",
-        "title: Slow loan # a comment",
-        "",
-        "title: Slow loan (was: Quick loan)",
-    ),
+    ("title: Quick loan", "title: Slow loan # a comment", "", "title: Slow loan (was: Quick loan)"),
     (
         "title: Quick loan",
         "title: Quick loan\nzone: Europe/Amsterdam",
         "",
         "time zone: Europe/Amsterdam (was: UTC)",
     ),
-    (
-        "title: Quick loan",
-        "title: Quick loan\nlookback: 1h",
-        "",
-        "new lookback: 1h",
-    ),
+    ("title: Quick loan", "title: Quick loan\nlookback: 1h", "", "new lookback: 1h"),
 ];
 
 #[test]
 fn a_difference_is_one_sentence_at_its_place() {
     let text = COLOUR;
     let old = compile(text);
-    assert!(
-        changes(Some(&old), &compile(&format!("# more\n{text}")))
-            .journey
-            .is_empty()
-    );
+    assert!(changes(Some(&old), &compile(&format!("# more\n{text}"))).journey.is_empty());
     for (from, to, stage, sentence) in CHANGES {
         assert!(text.contains(from), "the example has no {from:?}");
         let all = changes(Some(&old), &compile(&text.replacen(from, to, 1)));
         let mut found: Vec<(&str, &str)> = Vec::new();
         found.extend(all.journey.iter().map(|c| ("", c.text.as_str())));
         for stage in &all.stages {
-            found.extend(
-                stage
-                    .changes
-                    .iter()
-                    .map(|c| (stage.stage.as_str(), c.text.as_str())),
-            );
+            found.extend(stage.changes.iter().map(|c| (stage.stage.as_str(), c.text.as_str())));
         }
         assert_eq!(found.len(), 1, "{from:?} to {to:?}: {found:#?}");
         assert_eq!(found[0].0, stage, "{found:#?}");
@@ -266,11 +228,8 @@ fn transitions_are_matched_across_versions() {
     let moved = found.iter().filter(|(old, new)| old != new);
     assert_eq!(moved.count(), 2, "{found:#?}");
     // A transition with a new target counts as a different transition.
-    let elsewhere = text.replacen(
-        "{ to: abandoned, after: 11d }",
-        "{ to: expired, after: 11d }",
-        1,
-    );
+    let elsewhere =
+        text.replacen("{ to: abandoned, after: 11d }", "{ to: expired, after: 11d }", 1);
     let found = ways(&old, &compile(&elsewhere));
     assert_eq!(found.get(&place(0)), Some(&place(0)));
     assert_eq!(found.get(&place(1)), None);
@@ -294,22 +253,10 @@ fn stages_come_and_go_and_change_their_order() {
     let turned = "      - { to: abandoned, after: 11d }\n      - { to: documents_submitted, on: docs.file.uploaded }\n";
     assert!(text.contains(two));
     let all = changes(Some(&old), &compile(&text.replace(two, turned)));
-    let changed: Vec<&str> = all
-        .stages
-        .iter()
-        .flat_map(|s| &s.changes)
-        .map(|c| c.text.as_str())
-        .collect();
-    assert_eq!(
-        changed,
-        ["transition 1 was tried later: to `abandoned`, after 11d"]
-    );
-    assert!(
-        changes(None, &old)
-            .stages
-            .iter()
-            .all(|s| s.kind == Some(ChangeKind::Added))
-    );
+    let changed: Vec<&str> =
+        all.stages.iter().flat_map(|s| &s.changes).map(|c| c.text.as_str()).collect();
+    assert_eq!(changed, ["transition 1 was tried later: to `abandoned`, after 11d"]);
+    assert!(changes(None, &old).stages.iter().all(|s| s.kind == Some(ChangeKind::Added)));
 }
 
 /// Describes the changes when `extra` replaces the `@` in the keys of a stage.
@@ -320,9 +267,7 @@ fn changes_after_adding(keys: &str, extra: &str) -> Vec<String> {
             keys.push_str(", transitions: [{ to: two, on: a.done }]");
         }
         let stages = format!("[{{ stage: one, {keys} }}, {{ stage: two, end: lost }}]");
-        compile(&format!(
-            "journey: j\nentry: [{{ on: a.start }}]\nstages: {stages}"
-        ))
+        compile(&format!("journey: j\nentry: [{{ on: a.start }}]\nstages: {stages}"))
     });
     let stage = changes(Some(&old), &new).stages.remove(0);
     stage.changes.into_iter().map(|c| c.text).collect()

@@ -32,21 +32,14 @@ fn sent(remind: &str, steps: &[(&str, &str)]) -> Vec<String> {
         world.step(when, what);
     }
     assert_eq!(world.execution().incident, None);
-    let times = world
-        .simulation
-        .actions()
-        .iter()
-        .map(|made| made.at.to_string());
+    let times = world.simulation.actions().iter().map(|made| made.at.to_string());
     let line = |(at, body): (String, String)| format!("{} #{}", &at[5..16], body.trim_matches('"'));
     times.zip(world.bodies()).map(line).collect()
 }
 
 #[test]
 fn rounds_that_are_past_are_skipped() {
-    assert_eq!(
-        sent(USUAL, &[("0s", START)]),
-        ["01-07T08:00 #1", "01-08T07:00 #2"]
-    );
+    assert_eq!(sent(USUAL, &[("0s", START)]), ["01-07T08:00 #1", "01-08T07:00 #2"]);
     assert_eq!(sent(USUAL, &[("60h", START)]), ["01-08T07:00 #2"]);
     assert_eq!(sent(USUAL, &[("71h30m", START)]), [""; 0]);
     assert_eq!(sent(USUAL, &[("9d", START)]), [""; 0]);
@@ -64,14 +57,8 @@ fn reminders_follow_the_date() {
     assert_eq!(moved("1d", r#""2026-01-06T12:00:00Z""#), ["01-06T11:00 #2"]);
     assert_eq!(moved("1d", r#""2026-01-06T08:30:00Z""#), [""; 0]);
     assert_eq!(moved("1d", "null"), [""; 0]);
-    assert_eq!(
-        moved("5d", r#""2026-01-10T20:00:00Z""#)[2..],
-        ["01-10T19:00 #2"]
-    );
-    let late = [
-        ("0s", "a.start"),
-        ("1d", r#"a.set {"starts":"2026-01-08T08:00:00Z"}"#),
-    ];
+    assert_eq!(moved("5d", r#""2026-01-10T20:00:00Z""#)[2..], ["01-10T19:00 #2"]);
+    let late = [("0s", "a.start"), ("1d", r#"a.set {"starts":"2026-01-08T08:00:00Z"}"#)];
     assert_eq!(sent(USUAL, &late).len(), 2);
 }
 
@@ -79,30 +66,18 @@ fn reminders_follow_the_date() {
 fn a_date_on_the_customer_is_followed_too() {
     let remind = "before: customer.renews, by: 1w, do: [log: '{{ round }}']";
     let set = r#"b.other attributes={"renews":"2026-02-08"}"#;
-    assert_eq!(
-        sent(remind, &[("0s", "a.start"), ("1d", set)]),
-        ["02-01T00:00 #1"]
-    );
+    assert_eq!(sent(remind, &[("0s", "a.start"), ("1d", set)]), ["02-01T00:00 #1"]);
 }
 
 #[test]
 fn no_round_is_sent_twice_for_one_date() {
     let same = r#"a.moved {"starts":"2026-01-08T09:00:00+01:00"}"#;
     let away = r#"a.moved {"starts":"2026-02-08T08:00:00Z"}"#;
-    let steps = [
-        ("0s", START),
-        ("49h", same),
-        ("50h", "a.again"),
-        ("51h", away),
-        ("52h", same),
-    ];
+    let steps = [("0s", START), ("49h", same), ("50h", "a.again"), ("51h", away), ("52h", same)];
     assert_eq!(sent(USUAL, &steps), ["01-07T08:00 #1", "01-08T07:00 #2"]);
     // In the new zone, 09:00 on the day before is still ahead.
     let morning = "before: vars.starts, by: { days: 1, at: '09:00' }, zone: vars.zone, do: [log: '{{ round }}']";
-    let steps = [
-        ("0s", START),
-        ("50h", r#"a.moved {"zone":"America/New_York"}"#),
-    ];
+    let steps = [("0s", START), ("50h", r#"a.moved {"zone":"America/New_York"}"#)];
     assert_eq!(sent(morning, &steps), ["01-07T09:00 #1"]);
 }
 
@@ -128,12 +103,8 @@ fn days_keep_the_local_time_when_clocks_change_and_hours_are_exact() {
 fn a_time_of_day_works_on_the_date_itself_but_never_after_the_start() {
     let remind =
         "before: vars.starts, by: { at: '09:00' }, zone: Asia/Tokyo, do: [log: '{{ round }}']";
-    let starting = |starts: &str| {
-        sent(
-            remind,
-            &[("0s", &format!(r#"a.start {{"starts":"{starts}"}}"#))],
-        )
-    };
+    let starting =
+        |starts: &str| sent(remind, &[("0s", &format!(r#"a.start {{"starts":"{starts}"}}"#))]);
     assert_eq!(starting("2026-02-01"), ["02-01T00:00 #1"]);
     assert_eq!(starting("2026-02-01T15:00"), ["02-01T00:00 #1"]);
     assert_eq!(starting("2026-02-01T08:00"), [""; 0]);
@@ -143,24 +114,13 @@ fn a_time_of_day_works_on_the_date_itself_but_never_after_the_start() {
 fn when_skips_a_round_and_leaving_the_stage_cancels_the_rest() {
     let second = format!("{USUAL}, when: round == 2");
     assert_eq!(sent(&second, &[("0s", START)]), ["01-08T07:00 #2"]);
-    assert_eq!(
-        sent(USUAL, &[("0s", START), ("50h", "a.end")]),
-        ["01-07T08:00 #1"]
-    );
+    assert_eq!(sent(USUAL, &[("0s", START), ("50h", "a.end")]), ["01-07T08:00 #1"]);
 }
 
 #[test]
 fn after_a_hold_only_the_latest_round_is_sent_and_only_before_the_date() {
     let held = |during, until| {
-        sent(
-            USUAL,
-            &[
-                ("0s", START),
-                ("1d", "hold"),
-                ("50h", during),
-                (until, "resume"),
-            ],
-        )
+        sent(USUAL, &[("0s", START), ("1d", "hold"), ("50h", during), (until, "resume")])
     };
     let other = r#"a.other {"n":1}"#;
     assert_eq!(held(other, "52h"), ["01-07T12:00 #1", "01-08T07:00 #2"]);
@@ -176,17 +136,10 @@ fn after_a_hold_only_the_latest_round_is_sent_and_only_before_the_date() {
 #[test]
 fn imported_history_arms_only_the_rounds_that_are_still_ahead() {
     let mut owner = Owner::new(&journey(USUAL), "60h");
-    assert!(
-        owner
-            .step(&format!("row 1h {START}"))
-            .ends_with("| arm one/remind/0 71h #2")
-    );
+    assert!(owner.step(&format!("row 1h {START}")).ends_with("| arm one/remind/0 71h #2"));
     assert_eq!(owner.step(r#"row 2h a.other {"n":1}"#), "var n=1");
     assert_eq!(owner.step("end"), "");
-    assert_eq!(
-        owner.step("wait 4d"),
-        "fire one/remind/0 | do one/remind/0/do/0"
-    );
+    assert_eq!(owner.step("wait 4d"), "fire one/remind/0 | do one/remind/0/do/0");
     let mut owner = Owner::new(&journey(USUAL), "9d");
     assert!(!owner.step(&format!("row 1h {START}")).contains("arm"));
 }
@@ -199,30 +152,15 @@ fn a_waiting_message_is_withdrawn_once_it_is_out_of_date() {
     let compiled = compile(&text);
     for (when, what, expected) in [
         ("50h", "wait", ""),
-        (
-            "50h",
-            "a.end",
-            "withdrawn: the customer has left the stage `one`",
-        ),
-        (
-            "50h",
-            r#"a.moved {"starts":"2026-01-10T08:00:00Z"}"#,
-            "the reminder's date has moved",
-        ),
-        (
-            "50h",
-            r#"a.moved {"starts":null}"#,
-            "the reminder's date is no longer set",
-        ),
+        ("50h", "a.end", "withdrawn: the customer has left the stage `one`"),
+        ("50h", r#"a.moved {"starts":"2026-01-10T08:00:00Z"}"#, "the reminder's date has moved"),
+        ("50h", r#"a.moved {"starts":null}"#, "the reminder's date is no longer set"),
         ("71h30m", "wait", "a later reminder has replaced it"),
         ("72h", "wait", "the reminder's date has passed"),
     ] {
         let mut world = check(&text, &[("0s", START, "started", "*")]);
         world.step(when, what);
-        let (execution, defined) = (
-            world.execution(),
-            &compiled.stages[0].reminders[0].actions[0],
-        );
+        let (execution, defined) = (world.execution(), &compiled.stages[0].reminders[0].actions[0]);
         let customer = world.simulation.customer(&key()).expect("the customer");
         let first = &execution.owed[0];
         let found = match standing(&compiled, defined, execution, JourneyState::Active) {
@@ -239,23 +177,12 @@ fn a_waiting_message_is_withdrawn_once_it_is_out_of_date() {
 fn an_invalid_date_or_zone_is_an_incident_until_it_is_corrected() {
     for (wrong, right) in [
         (r#"{"starts":"soon"}"#, r#"{"starts":"2026-01-08"}"#),
-        (
-            r#"{"starts":"2026-01-08","zone":"Mars/Base"}"#,
-            r#"{"zone":"+02:00"}"#,
-        ),
+        (r#"{"starts":"2026-01-08","zone":"Mars/Base"}"#, r#"{"zone":"+02:00"}"#),
     ] {
         let mut world = World::new(&[&journey(USUAL)]);
+        assert!(world.step("0s", &format!("a.start {wrong}")).1.contains("incident one/remind/0"));
         assert!(
-            world
-                .step("0s", &format!("a.start {wrong}"))
-                .1
-                .contains("incident one/remind/0")
-        );
-        assert!(
-            world
-                .step("1h", &format!("a.fixed {right}"))
-                .1
-                .contains("cleared | arm one/remind/0")
+            world.step("1h", &format!("a.fixed {right}")).1.contains("cleared | arm one/remind/0")
         );
     }
 }
@@ -271,22 +198,12 @@ fn why_and_the_list_of_changes_describe_it() {
     );
     world.step("1h", r#"a.set {"starts":"2026-01-08T08:00:00Z"}"#);
     assert!(
-        world.why("1h").deadlines[0]
-            .text
-            .ends_with("sends a reminder, 1d before `vars.starts`")
+        world.why("1h").deadlines[0].text.ends_with("sends a reminder, 1d before `vars.starts`")
     );
     let (_, events) = world.step("2h", r#"a.set {"starts":"2026-01-01T08:00:00Z"}"#);
     assert!(events.ends_with("cancel one/remind/0"), "{events}");
-    assert!(
-        world
-            .why("2h")
-            .text
-            .contains("no reminder is left before `vars.starts`")
-    );
-    let (old, new) = (
-        compile(&journey(USUAL)),
-        compile(&journey(&USUAL.replace("1d, ", ""))),
-    );
+    assert!(world.why("2h").text.contains("no reminder is left before `vars.starts`"));
+    let (old, new) = (compile(&journey(USUAL)), compile(&journey(&USUAL.replace("1d, ", ""))));
     assert_eq!(
         changes(Some(&old), &new).stages[0].changes[0].text,
         "reminder 1: 1h before vars.starts in vars.zone (was: 1d, 1h before vars.starts in vars.zone)"

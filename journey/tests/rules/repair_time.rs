@@ -36,9 +36,7 @@ fn world(steps: &[(&str, &str)]) -> World {
 
 fn timers(execution: &Execution) -> Vec<String> {
     let timers = execution.timers.iter();
-    let mut all: Vec<_> = timers
-        .map(|t| format!("{} {} {}", t.place, t.due, t.waits))
-        .collect();
+    let mut all: Vec<_> = timers.map(|t| format!("{} {} {}", t.place, t.due, t.waits)).collect();
     all.sort();
     all
 }
@@ -46,14 +44,8 @@ fn timers(execution: &Execution) -> Vec<String> {
 #[test]
 fn timers_become_what_the_right_clock_would_have_armed() {
     for (wrong, right) in [
-        (
-            vec![("30d", START), ("30d", "a.billed")],
-            vec![("1d", START), ("1d", "a.billed")],
-        ),
-        (
-            vec![("1h", START), ("2h", "hold"), ("30d", "wait")],
-            vec![("1h", START), ("2h", "hold")],
-        ),
+        (vec![("30d", START), ("30d", "a.billed")], vec![("1d", START), ("1d", "a.billed")]),
+        (vec![("1h", START), ("2h", "hold"), ("30d", "wait")], vec![("1h", START), ("2h", "hold")]),
     ] {
         let (wrong, right) = (world(&wrong), world(&right));
         let compiled = wrong.simulation.journey("j").expect("the journey");
@@ -83,10 +75,7 @@ fn consent_from_the_future_does_not_outlast_a_later_opt_out() {
     };
     let mut customer = Customer::new(key());
     receive(&mut customer, "email.subscribed", "30d");
-    customer.apply(&CustomerChange {
-        rewind_to: Some(at("1d")),
-        ..CustomerChange::default()
-    });
+    customer.apply(&CustomerChange { rewind_to: Some(at("1d")), ..CustomerChange::default() });
     receive(&mut customer, "email.unsubscribed", "2d");
     assert_eq!(unsubscribed_at(&customer), Some(at("2d")));
 }

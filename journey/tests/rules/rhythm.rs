@@ -12,18 +12,8 @@ fn a_repeat_fires_on_schedule_up_to_its_limit() {
     check(
         &journey,
         &[
-            (
-                "0s",
-                "a.start",
-                "started one",
-                "start one 1 | arm one/repeat/0 3d",
-            ),
-            (
-                "3d",
-                "wait",
-                "",
-                "fire one/repeat/0 | do one/repeat/0/do/0 | arm one/repeat/0 6d #2",
-            ),
+            ("0s", "a.start", "started one", "start one 1 | arm one/repeat/0 3d"),
+            ("3d", "wait", "", "fire one/repeat/0 | do one/repeat/0/do/0 | arm one/repeat/0 6d #2"),
             (
                 "20d",
                 "wait",
@@ -42,12 +32,7 @@ fn a_repeat_that_missed_rounds_fires_once_and_keeps_its_schedule() {
             "    repeat: [{ every: 3d, do: [{ log: { text: again } }] }]\n    transitions: [{ to: end, on: a.up }]",
         ),
         &[
-            (
-                "0s",
-                "a.start",
-                "started one",
-                "start one 1 | arm one/repeat/0 3d",
-            ),
+            ("0s", "a.start", "started one", "start one 1 | arm one/repeat/0 3d"),
             ("1d", "hold", "", "held ann"),
             (
                 "10d",
@@ -130,12 +115,7 @@ fn a_calendar_repeat_that_missed_rounds_keeps_its_schedule() {
     check(
         &journey,
         &[
-            (
-                "0s",
-                "a.start",
-                "started one",
-                "start one 1 | arm one/repeat/0 2d",
-            ),
+            ("0s", "a.start", "started one", "start one 1 | arm one/repeat/0 2d"),
             ("1d", "hold", "", "held ann"),
             (
                 "9d",

@@ -13,29 +13,19 @@ fn a_fired_trigger_waits_only_for_its_condition() {
         "absent: m.paid, after: a.sent, within: 1d",
     ] {
         for when in ["Crm.Check.ok", "customer.checked"] {
-            let journey = stage(&format!(
-                "    transitions: [{{ to: end, {trigger}, when: {when} }}]"
-            ));
+            let journey =
+                stage(&format!("    transitions: [{{ to: end, {trigger}, when: {when} }}]"));
             let mut world = World::new(&[&journey]);
             world.step("0s", "a.start");
             world.step("0s", "a.sent");
             // A condition that is true early does not fire the transition.
-            world.step(
-                "1h",
-                r#"Crm.Check.updated {"ok":true} attributes={"checked":true}"#,
-            );
+            world.step("1h", r#"Crm.Check.updated {"ok":true} attributes={"checked":true}"#);
             assert_eq!(world.execution().visit.stage, "one", "{trigger}");
-            world.step(
-                "2h",
-                r#"Crm.Check.updated {"ok":false} attributes={"checked":false}"#,
-            );
+            world.step("2h", r#"Crm.Check.updated {"ok":false} attributes={"checked":false}"#);
             world.step("2d", "wait");
             let way = world.why("2d").ways.remove(0);
             assert_eq!(way.waits_for, [Waiting::Condition], "{trigger}");
-            assert_eq!(
-                way.text,
-                format!("to `end`: waits until `{when}` (does not hold)")
-            );
+            assert_eq!(way.text, format!("to `end`: waits until `{when}` (does not hold)"));
             // A signal after the period does not cancel the absence.
             world.step("3d", "m.paid");
             let yes = r#"Crm.Check.updated {"ok":true} attributes={"checked":true}"#;
@@ -52,9 +42,8 @@ fn an_absence_that_its_signal_ended_stays_ended() {
         "absent: m.paid, within: { field: Crm.Deal.Due }",
         "absent: m.paid, after: a.sent, within: 1d",
     ] {
-        let journey = stage(&format!(
-            "    transitions: [{{ to: end, {trigger}, when: Crm.Check.ok }}]"
-        ));
+        let journey =
+            stage(&format!("    transitions: [{{ to: end, {trigger}, when: Crm.Check.ok }}]"));
         let mut world = World::new(&[&journey]);
         world.step("0s", "a.start");
         world.step("0s", r#"Crm.Deal.updated {"Due":"2026-01-06T08:00:00Z"}"#);
@@ -71,10 +60,7 @@ fn a_postponed_time_trigger_is_no_longer_satisfied() {
         stage("    transitions: [{ to: end, at: Crm.Visit.begins, when: Crm.Visit.sure }]");
     let mut world = World::new(&[&journey]);
     world.step("0s", "a.start");
-    world.step(
-        "1h",
-        r#"Crm.Visit.planned {"begins":"2026-01-06T08:00:00Z"}"#,
-    );
+    world.step("1h", r#"Crm.Visit.planned {"begins":"2026-01-06T08:00:00Z"}"#);
     let late = r#"Crm.Visit.planned {"begins":"2026-01-10T08:00:00Z","sure":true}"#;
     assert_eq!(world.step("2d", late).0, "recorded");
     let (_, events) = world.step("5d", "wait");
@@ -89,19 +75,9 @@ fn why_names_a_signal_that_came_before_its_condition_held() {
         &[
             ("0s", "a.start", "started one", "start one 1"),
             ("1m", r#"a.go {"n":2}"#, "unmatched", "unmatched a.go"),
-            (
-                "2m",
-                r#"a.go {"n":1}"#,
-                "unmatched",
-                "saw one/0 #1 | unmatched a.go",
-            ),
+            ("2m", r#"a.go {"n":1}"#, "unmatched", "saw one/0 #1 | unmatched a.go"),
             ("3m", r#"a.x {"n":1}"#, "unmatched", "unmatched a.x"),
-            (
-                "4m",
-                r#"Crm.Check.updated {"ok":true}"#,
-                "recorded",
-                "fact Crm.Check.ok=true",
-            ),
+            ("4m", r#"Crm.Check.updated {"ok":true}"#, "recorded", "fact Crm.Check.ok=true"),
         ],
     );
     let text = world.why("5m").ways.remove(0).text;
@@ -118,10 +94,7 @@ fn why_says_that_a_number_came_as_a_text() {
     for (balance, found) in [
         ("1", "(does not hold)"),
         (r#""paid""#, "(does not hold)"),
-        (
-            r#""0""#,
-            "(does not hold: `0` is text, not a number; convert it with `double(…)`)",
-        ),
+        (r#""0""#, "(does not hold: `0` is text, not a number; convert it with `double(…)`)"),
     ] {
         world.step("1h", &format!(r#"Crm.Loan.paid {{"balance":{balance}}}"#));
         let text = world.why("2h").ways.remove(0).text;
@@ -142,42 +115,20 @@ fn a_missed_transition_is_taken_on_the_next_signal() {
             "    stalled_after: 9d\n    transitions: [{{ to: end, {trigger}, when: Crm.Check.ok }}]"
         ));
         let mut world = World::new(&[&journey]);
-        for (when, what) in [
-            ("0s", "a.start"),
-            ("1h", "a.p"),
-            ("2h", "a.q"),
-            ("2d", "wait"),
-        ] {
+        for (when, what) in [("0s", "a.start"), ("1h", "a.p"), ("2h", "a.q"), ("2d", "wait")] {
             world.step(when, what);
         }
         let mut stored = world.execution().clone();
-        let fact = Fact {
-            value: Value::Bool(true),
-            occurred: Time(0),
-            position: 1,
-        };
+        let fact = Fact { value: Value::Bool(true), occurred: Time(0), position: 1 };
         stored.facts.insert("Crm.Check.ok".to_owned(), fact);
         let compiled = compile(&journey);
-        let customer = world
-            .simulation
-            .customer(&stored.customer)
-            .expect("a customer");
+        let customer = world.simulation.customer(&stored.customer).expect("a customer");
         let next = signal("x.y", "s", at("3d"));
         let stalled = stored.timers.iter().find(|t| t.kind == TimerKind::Stalled);
-        let Some(Timer {
-            visit,
-            place,
-            round,
-            ..
-        }) = stalled
-        else {
+        let Some(Timer { visit, place, round, .. }) = stalled else {
             panic!("no timer: {stored:?}")
         };
-        let timer = Input::Timer {
-            visit: *visit,
-            place,
-            round: *round,
-        };
+        let timer = Input::Timer { visit: *visit, place, round: *round };
         for (input, when) in [(Input::Signal(&next), "3d"), (timer, "9d")] {
             let events = decide(&compiled, &stored, customer, input, Moment::now(at(when)));
             let moved = events.iter().flatten().any(|e| {

@@ -18,10 +18,7 @@ stages:
 "#;
 
 fn fields(paths: &[&str]) -> Fields {
-    Fields {
-        paths: paths.iter().map(|path| (*path).to_owned()).collect(),
-        ..Fields::default()
-    }
+    Fields { paths: paths.iter().map(|path| (*path).to_owned()).collect(), ..Fields::default() }
 }
 
 fn shop() -> Seen {
@@ -37,10 +34,7 @@ fn shop() -> Seen {
 }
 
 fn warnings(text: &str, seen: Seen) -> Vec<String> {
-    let known = Known {
-        seen: Some(seen),
-        ..Known::default()
-    };
+    let known = Known { seen: Some(seen), ..Known::default() };
     let warnings = Journey::compile(text, &known).unwrap().warnings;
     let line = |w: sojourn_journey::problem::Problem| {
         format!("{}: {} ({})", w.path, w.message, w.help.unwrap_or_default())
@@ -51,10 +45,7 @@ fn warnings(text: &str, seen: Seen) -> Vec<String> {
 #[test]
 fn text_that_is_compared_with_a_number_is_reported() {
     let mut seen = shop();
-    for (kind, path) in [
-        ("shop.cart.updated", "cart.total"),
-        ("shop.order.placed", "status"),
-    ] {
+    for (kind, path) in [("shop.cart.updated", "cart.total"), ("shop.order.placed", "status")] {
         let fields = seen.types.get_mut(kind).unwrap();
         fields.texts.insert(path.to_owned());
     }
@@ -164,8 +155,7 @@ fn a_journey_may_wait_for_its_own_signals() {
 fn a_workspace_with_only_imports_reports_only_attributes() {
     let mut seen = shop();
     seen.types.clear();
-    seen.types
-        .insert("customer.imported".to_owned(), fields(&[]));
+    seen.types.insert("customer.imported".to_owned(), fields(&[]));
     assert_eq!(warnings(CART, seen.clone()), [""; 0]);
     let found = warnings(&CART.replace("customer.name", "customer.nme"), seen);
     assert_eq!(found.len(), 1, "{found:?}");

@@ -30,12 +30,8 @@ stages:
     end: converted
 "#;
 
-const ENTER: Step<'_> = (
-    "0s",
-    r#"a.start {"form":"loan"}"#,
-    "started one",
-    "start one 1 | do one/enter/0",
-);
+const ENTER: Step<'_> =
+    ("0s", r#"a.start {"form":"loan"}"#, "started one", "start one 1 | do one/enter/0");
 
 #[test]
 fn rule_1_a_duplicate_changes_nothing_and_gets_the_first_answer() {
@@ -44,19 +40,9 @@ fn rule_1_a_duplicate_changes_nothing_and_gets_the_first_answer() {
         &[
             ("0s", r#"a.start {"form":"loan"} id=x"#, "started one", "*"),
             ("1m", r#"a.up {"n":1} id=y"#, "moved one -> three", "*"),
-            (
-                "2m",
-                r#"a.up {"n":1} id=y"#,
-                "duplicate: moved one -> three",
-                "",
-            ),
+            ("2m", r#"a.up {"n":1} id=y"#, "duplicate: moved one -> three", ""),
             // Deduplication outlives the run, and ignores the signal's content.
-            (
-                "3m",
-                r#"a.start {"form":"other"} id=x"#,
-                "duplicate: started one",
-                "",
-            ),
+            ("3m", r#"a.start {"form":"other"} id=x"#, "duplicate: started one", ""),
         ],
     );
 }
@@ -113,12 +99,7 @@ fn rule_3_exit_rules_come_first_and_run_leaving_actions() {
         LOAN,
         &[
             ENTER,
-            (
-                "1m",
-                r#"a.deleted {"really":false}"#,
-                "unmatched",
-                "unmatched a.deleted",
-            ),
+            ("1m", r#"a.deleted {"really":false}"#, "unmatched", "unmatched a.deleted"),
             (
                 "2m",
                 r#"a.deleted {"really":true}"#,
@@ -171,12 +152,7 @@ fn rule_4_the_first_transition_that_names_the_signal_and_holds_is_taken_once() {
                 "moved one -> two",
                 "do one/leave/0 | keep n=2 | do one/0/do/0 | one>two 2 (signal one/0) | do two/enter/0",
             ),
-            (
-                "3m",
-                "a.back",
-                "moved two -> one",
-                "two>one 3 (signal two/0) | do one/enter/0",
-            ),
+            ("3m", "a.back", "moved two -> one", "two>one 3 (signal two/0) | do one/enter/0"),
             ("4m", r#"a.jump {"n":0}"#, "unmatched", "unmatched a.jump"),
         ],
     );
@@ -240,21 +216,12 @@ stages:
     let state = world.execution();
     assert_eq!(state.visit.number, 65, "64 moves after the first visit");
     let incident = state.incident.as_ref().expect("an incident");
-    assert!(
-        incident.message.contains("64 automatic moves"),
-        "{incident:?}"
-    );
+    assert!(incident.message.contains("64 automatic moves"), "{incident:?}");
 }
 
 #[test]
 fn rule_6_no_match_is_recorded() {
-    check(
-        LOAN,
-        &[
-            ENTER,
-            ("1m", "never.heard", "unmatched", "unmatched never.heard"),
-        ],
-    );
+    check(LOAN, &[ENTER, ("1m", "never.heard", "unmatched", "unmatched never.heard")]);
 }
 
 #[test]
@@ -271,10 +238,7 @@ stages:
   - stage: two
     end: done
 "#
-        .replace(
-            r#"where: signal.data.n + "x" == "1x""#,
-            r#"where: 'signal.data.n + "x" == "1x"'"#,
-        )
+        .replace(r#"where: signal.data.n + "x" == "1x""#, r#"where: 'signal.data.n + "x" == "1x"'"#)
         .as_str(),
         &[
             ("0s", "a.start", "started one", "start one 1"),
@@ -292,18 +256,8 @@ fn a_signal_moves_each_of_several_journeys_once() {
     crate::helper::check_all(
         &[LOAN, &other],
         &[
-            (
-                "0s",
-                r#"a.start {"form":"loan"}"#,
-                "started one & started one",
-                "*",
-            ),
-            (
-                "1m",
-                r#"a.up {"n":1}"#,
-                "moved one -> three & moved one -> three",
-                "*",
-            ),
+            ("0s", r#"a.start {"form":"loan"}"#, "started one & started one", "*"),
+            ("1m", r#"a.up {"n":1}"#, "moved one -> three & moved one -> three", "*"),
             ("2m", "a.back", "ended & ended", ""),
         ],
     );
@@ -318,36 +272,20 @@ fn execution_state_has_a_size_limit() {
     );
     let mut world = crate::helper::World::new(&[&journey]);
     world.step("0s", "a.start");
-    let (_, events) = world.step(
-        "1m",
-        &format!(r#"Big.Thing.updated {{"f0":"{}"}}"#, "x".repeat(5000)),
-    );
+    let (_, events) =
+        world.step("1m", &format!(r#"Big.Thing.updated {{"f0":"{}"}}"#, "x".repeat(5000)));
     assert_eq!(
         events,
         "incident facts: fact `Big.Thing.f0` has 5016 bytes: expected at most 4096 | unmatched Big.Thing.updated"
     );
     for n in 0..20 {
-        world.step(
-            "2m",
-            &format!(r#"Big.Thing.updated {{"f{n}":"{}"}}"#, "x".repeat(4000)),
-        );
+        world.step("2m", &format!(r#"Big.Thing.updated {{"f{n}":"{}"}}"#, "x".repeat(4000)));
     }
     let state = world.execution();
-    assert!(
-        state.size() <= sojourn_journey::limits::STATE_BYTES,
-        "{}",
-        state.size()
-    );
-    assert!(
-        state.facts.len() > 14 && state.facts.len() < 20,
-        "{}",
-        state.facts.len()
-    );
+    assert!(state.size() <= sojourn_journey::limits::STATE_BYTES, "{}", state.size());
+    assert!(state.facts.len() > 14 && state.facts.len() < 20, "{}", state.facts.len());
     let incident = state.incident.as_ref().expect("an incident");
-    assert!(
-        incident.message.contains("the execution would know"),
-        "{incident:?}"
-    );
+    assert!(incident.message.contains("the execution would know"), "{incident:?}");
 }
 
 /// JSON lists nested `levels` deep.
@@ -390,10 +328,7 @@ stages:
     // The move still happens: a rejected value neither causes nor prevents one.
     let (fate, events) = world.step("3m", &signal("b.go", most + 1));
     assert!(fate.starts_with("moved one -> end"), "{fate}");
-    assert!(
-        events.contains(&format!("`k` nests {} levels", most + 1)),
-        "{events}"
-    );
+    assert!(events.contains(&format!("`k` nests {} levels", most + 1)), "{events}");
     assert!(world.execution().kept.is_empty());
 }
 
@@ -447,18 +382,8 @@ fn a_number_is_the_same_value_however_it_is_written() {
                 "*",
             ),
             // Above 2^53, an integer differs from the nearest double.
-            (
-                "4m",
-                r#"Books.Invoice.updated {"Status":9007199254740993}"#,
-                "recorded",
-                "*",
-            ),
-            (
-                "5m",
-                r#"Books.Invoice.updated {"Status":9007199254740992.0}"#,
-                "recorded",
-                "*",
-            ),
+            ("4m", r#"Books.Invoice.updated {"Status":9007199254740993}"#, "recorded", "*"),
+            ("5m", r#"Books.Invoice.updated {"Status":9007199254740992.0}"#, "recorded", "*"),
         ],
     );
 }

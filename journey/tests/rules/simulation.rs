@@ -68,26 +68,16 @@ fn a_tally_counts_customers_outcomes_and_completed_visits() {
         .iter()
         .map(|((status, outcome, stage), n)| (status.word(), &**outcome, &**stage, *n))
         .collect();
-    assert_eq!(
-        outcomes,
-        [
-            ("completed", "converted", "end", 1),
-            ("completed", "lost", "late", 1)
-        ]
-    );
+    assert_eq!(outcomes, [("completed", "converted", "end", 1), ("completed", "lost", "late", 1)]);
 }
 
 #[test]
 fn timers_fire_in_order_of_due_time_then_execution() {
     let mut world = World::new(&[TWO]);
     for who in ["b", "a"] {
-        world
-            .simulation
-            .signal(&signal(&format!("a.start of={who}"), who, Time(START)));
+        world.simulation.signal(&signal(&format!("a.start of={who}"), who, Time(START)));
     }
-    world
-        .simulation
-        .signal(&signal("a.start of=0", "0", at("1m")));
+    world.simulation.signal(&signal("a.start of=0", "0", at("1m")));
     world.simulation.advance(at("9d"));
     let ended: Vec<String> = world
         .events()
@@ -96,14 +86,7 @@ fn timers_fire_in_order_of_due_time_then_execution() {
         .map(|(k, e)| format!("{} {}", k.customer.value, e.at))
         .collect();
     let (two, minute) = (at("2d"), at("2d1m"));
-    assert_eq!(
-        ended,
-        [
-            format!("a {two}"),
-            format!("b {two}"),
-            format!("0 {minute}")
-        ]
-    );
+    assert_eq!(ended, [format!("a {two}"), format!("b {two}"), format!("0 {minute}")]);
 }
 
 #[test]
@@ -123,10 +106,7 @@ stages:
     world.step("0s", "a.start");
     world.simulation.advance(at("1m"));
     let troubles = world.simulation.troubles();
-    assert!(
-        troubles.len() == 1 && troubles[0].contains("no longer simulated"),
-        "{troubles:?}"
-    );
+    assert!(troubles.len() == 1 && troubles[0].contains("no longer simulated"), "{troubles:?}");
 }
 
 #[test]
@@ -161,11 +141,7 @@ stages:
         panic!("five ways: {found:#?}")
     };
     assert_eq!(condition.missing, ["Desk.Department.Status"]);
-    let states: Vec<bool> = condition
-        .parts
-        .iter()
-        .map(|p| p.state == Holds::Yes)
-        .collect();
+    let states: Vec<bool> = condition.parts.iter().map(|p| p.state == Holds::Yes).collect();
     assert_eq!(states, [true, false]);
     assert_eq!(
         condition.text,
@@ -178,18 +154,11 @@ stages:
     );
     assert_eq!(
         all.waits_for,
-        [Waiting::Signal {
-            kind: "p.b".to_owned(),
-            where_: None,
-            until: Some(at("1d"))
-        }]
+        [Waiting::Signal { kind: "p.b".to_owned(), where_: None, until: Some(at("1d")) }]
     );
     assert_eq!(absent.opens_at, Some(at("2d")));
     assert_eq!(by_hand.waits_for, [Waiting::ByHand]);
-    assert_eq!(
-        found.exits[0].text,
-        "exit with outcome `gone`: waits for a signal `crm.deleted`"
-    );
+    assert_eq!(found.exits[0].text, "exit with outcome `gone`: waits for a signal `crm.deleted`");
     assert_eq!(found.deadlines[0].to.as_deref(), Some("end"));
     assert_eq!(found.deadlines[0].due, at("3d"));
     assert!(found.text.contains("5 ways out"), "{}", found.text);
@@ -198,26 +167,17 @@ stages:
     assert!(later.ways[2].is_closed && !later.ways[1].is_closed);
     assert_eq!(
         later.ways[2].text,
-        format!(
-            "to `end`: not in this visit any more, its time ended at {}",
-            at("1d")
-        )
+        format!("to `end`: not in this visit any more, its time ended at {}", at("1d"))
     );
-    assert!(
-        later.ways[1].text.contains("waits for"),
-        "{:?}",
-        later.ways[1]
-    );
+    assert!(later.ways[1].text.contains("waits for"), "{:?}", later.ways[1]);
 }
 
 #[test]
 fn attributes_are_merged_newest_by_event_time_within_limits() {
     let mut customer = Customer::new(key());
     let mut tell = |attributes: &str, when: &str| {
-        let change = customer.change(
-            &signal(&format!("a.b attributes={attributes}"), "s", at(when)),
-            at("9d"),
-        );
+        let change = customer
+            .change(&signal(&format!("a.b attributes={attributes}"), "s", at(when)), at("9d"));
         customer.apply(&change);
         (customer.clone(), change)
     };
@@ -276,14 +236,8 @@ fn identifiers_have_one_written_form_and_a_hash() {
     assert!(Identifier::new("id", &format!("{long}x")).is_err());
     // Hash the documented byte layout directly.
     let bytes = b"\x00\x01w\x00\x02id\x00\x02c1";
-    assert_eq!(
-        customer_hash("w", &key()),
-        xxhash_rust::xxh3::xxh3_64(bytes)
-    );
-    assert_eq!(
-        slot_hash("j", None),
-        xxhash_rust::xxh3::xxh3_64(b"\x00\x01j\x00\x00")
-    );
+    assert_eq!(customer_hash("w", &key()), xxhash_rust::xxh3::xxh3_64(bytes));
+    assert_eq!(slot_hash("j", None), xxhash_rust::xxh3::xxh3_64(b"\x00\x01j\x00\x00"));
     let id = ExecutionId::new("w", &key(), "j", Some("i"), 3);
     assert_eq!(id.to_string().parse(), Ok(id));
     for bad in [
@@ -314,16 +268,10 @@ fn a_signal_is_checked_field_by_field() {
     };
     assert_eq!(fields(&|s| s.id.clear()), ["id"]);
     assert_eq!(fields(&|s| s.kind = "a b".to_owned()), ["type"]);
-    assert_eq!(
-        fields(&|s| s.kind = "customer.updated".to_owned()),
-        ["type"]
-    );
+    assert_eq!(fields(&|s| s.kind = "customer.updated".to_owned()), ["type"]);
     assert_eq!(fields(&|s| s.source.clear()), ["source"]);
     assert_eq!(fields(&|s| s.identifiers.clear()), ["identifiers"]);
-    assert_eq!(
-        fields(&|s| s.identifiers = vec![key(); 10_000]),
-        ["identifiers"]
-    );
+    assert_eq!(fields(&|s| s.identifiers = vec![key(); 10_000]), ["identifiers"]);
 }
 
 #[test]
@@ -337,21 +285,12 @@ fn the_hash_that_places_a_customer_never_changes() {
     let long = "x".repeat(limits::IDENTIFIER_VALUE_BYTES);
     let table = [
         ("default", "application_id", "173688", 0x3981_e6c7_982a_915b),
-        (
-            "acme",
-            "email",
-            "Am\u{e9}lie@Example.org",
-            0x2120_ae4f_8c86_9b7f,
-        ),
+        ("acme", "email", "Am\u{e9}lie@Example.org", 0x2120_ae4f_8c86_9b7f),
         ("w", "id", long.as_str(), 0x2ff1_b00a_7f28_aa43),
     ];
     for (workspace, name, value, expected) in table {
         let key = Identifier::new(name, value).expect("an identifier");
-        assert_eq!(
-            customer_hash(workspace, &key),
-            expected,
-            "{workspace} {key}"
-        );
+        assert_eq!(customer_hash(workspace, &key), expected, "{workspace} {key}");
     }
     assert_eq!(slot_hash("loan", None), 0x0658_3cb4_7141_0f07);
     assert_eq!(slot_hash("loan", Some("l-1")), 0xebfe_3dfe_5ac7_0ca9);

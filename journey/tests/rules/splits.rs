@@ -45,17 +45,12 @@ fn key(value: &str) -> Identifier {
 /// experiment.
 fn start(text: &str, customer: &mut Customer, history: bool) -> (String, bool) {
     let entry = signal("a.start", "1", at("0s"));
-    let moment = Moment {
-        history,
-        ..Moment::of(&entry, at("0s"))
-    };
+    let moment = Moment { history, ..Moment::of(&entry, at("0s")) };
     let events = enter(&compile(text), 1, customer, &entry, None, 1, moment);
     for event in &events {
         customer.note("trial", None, 1, event);
     }
-    let assigned = events
-        .iter()
-        .filter(|e| matches!(e.what, EventKind::Assigned(_)));
+    let assigned = events.iter().filter(|e| matches!(e.what, EventKind::Assigned(_)));
     assert_eq!(assigned.count(), 1);
     let state = Execution::replay(&events).expect("it starts");
     (state.visit.stage, !state.experiments.is_empty())
@@ -83,11 +78,7 @@ fn a_customer_keeps_their_group_until_it_closes_and_is_counted_once() {
         ("50", "50", false, "offered", false),
     ] {
         let found = start(&shares(control, discount), &mut customer, history);
-        assert_eq!(
-            found,
-            (stage.to_owned(), counted),
-            "{control} to {discount}"
-        );
+        assert_eq!(found, (stage.to_owned(), counted), "{control} to {discount}");
     }
 }
 
@@ -99,9 +90,7 @@ fn a_rollout_only_adds_customers_and_is_independent_of_splits() {
     let early: Vec<&Identifier> = keys.iter().filter(|key| gets(key, 25)).collect();
     assert!((900..1_100).contains(&early.len()), "{}", early.len());
     assert!(early.iter().all(|key| gets(key, 26)));
-    let low = early
-        .iter()
-        .filter(|key| draw("default", "trial", "offer", key) < 2_500);
+    let low = early.iter().filter(|key| draw("default", "trial", "offer", key) < 2_500);
     assert!((200..300).contains(&low.count()));
 }
 
@@ -118,15 +107,11 @@ fn a_test_chooses_its_group() {
         ("offer: control", "stage: waiting, actions: []"),
         ("offer: discount", "stage: offered, actions: [log]"),
     ] {
-        assert!(
-            run(group, expect).is_ok_and(|report| report.passed()),
-            "{group}"
-        );
+        assert!(run(group, expect).is_ok_and(|report| report.passed()), "{group}");
     }
-    for (group, words) in [
-        ("offer: contrl", "control, discount"),
-        ("ofer: control", "no split `ofer`"),
-    ] {
+    for (group, words) in
+        [("offer: contrl", "control, discount"), ("ofer: control", "no split `ofer`")]
+    {
         let problem = run(group, "stage: waiting").expect_err("it is refused");
         assert!(problem.message.contains(words), "{problem}");
     }
@@ -142,54 +127,27 @@ fn mistakes_are_reported() {
     assert_eq!(problems(&measured(revenue)), "");
     for (text, words) in [
         (changed("signal.data", "customer"), "only `signal`"),
-        (
-            changed("sum: signal.data", "where: shop.order"),
-            "only `signal`",
-        ),
+        (changed("sum: signal.data", "where: shop.order"), "only `signal`"),
         (changed("14d", "0s"), "longer than 0"),
         (changed("14d", "soon"), "not a valid duration"),
         (changed("shop.paid", "[]"), "at least one"),
         (changed("Revenue", "' '"), "needs a title"),
-        (
-            changed("within: 14d", "better: less"),
-            "`higher` or `lower`",
-        ),
+        (changed("within: 14d", "better: less"), "`higher` or `lower`"),
         (measured(&[revenue; 2].join(", ")), "defined twice"),
         (measured(&[revenue; 9].join(", ")), "at most 8"),
         (shares("20", "70"), "the shares add up to 90"),
         (shares("20%", "80"), "a number from 0 to 100"),
         (shares("-20", "120"), "a number from 0 to 100"),
         (shares("20.005", "79.995"), "at most two decimals"),
-        (
-            journey("{ group: a, share: 100, to: paid }"),
-            "2 to 10 groups",
-        ),
-        (
-            good.replace("group: discount", "group: control"),
-            "`control` is defined twice",
-        ),
-        (
-            good.replace("to: offered", "to: offered, holdout: true"),
-            "only one holdout",
-        ),
-        (
-            good.replace("to: offered", "to: ofered"),
-            "no stage `ofered`",
-        ),
-        (
-            good.replace("to: offered", "to: choose"),
-            "leads back to itself",
-        ),
-        (
-            good.replace("choose,", "choose, stalled_after: 1d,"),
-            "cannot have `stalled_after`",
-        ),
+        (journey("{ group: a, share: 100, to: paid }"), "2 to 10 groups"),
+        (good.replace("group: discount", "group: control"), "`control` is defined twice"),
+        (good.replace("to: offered", "to: offered, holdout: true"), "only one holdout"),
+        (good.replace("to: offered", "to: ofered"), "no stage `ofered`"),
+        (good.replace("to: offered", "to: choose"), "leads back to itself"),
+        (good.replace("choose,", "choose, stalled_after: 1d,"), "cannot have `stalled_after`"),
         (format!("{good}{second}"), "`offer` is defined twice"),
         (
-            good.replace(
-                "waiting, transitions: [{ to: paid, on: a.paid }]",
-                "waiting, end: lost",
-            ),
+            good.replace("waiting, transitions: [{ to: paid, on: a.paid }]", "waiting, end: lost"),
             "`control` cannot reach the goal",
         ),
     ] {
@@ -204,18 +162,8 @@ fn splits_appear_in_diagrams_and_in_the_changes_between_versions() {
     assert!(old.features.contains(&Feature::Splits));
     assert!(mermaid(&new).contains(r#"s0 -->|"control 10% (holdout)"| s2"#));
     let found = changes(Some(&old), &new);
-    let texts: Vec<&str> = found.stages[0]
-        .changes
-        .iter()
-        .map(|c| c.text.as_str())
-        .collect();
-    assert_eq!(
-        texts,
-        [
-            "group `control`: 10% (was: 50%)",
-            "group `discount`: 90% (was: 50%)"
-        ]
-    );
+    let texts: Vec<&str> = found.stages[0].changes.iter().map(|c| c.text.as_str()).collect();
+    assert_eq!(texts, ["group `control`: 10% (was: 50%)", "group `discount`: 90% (was: 50%)"]);
 }
 
 #[test]

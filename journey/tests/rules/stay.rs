@@ -38,18 +38,8 @@ stages:
         cart,
         &[
             ("0s", "a.start", "started", "*"),
-            (
-                "1d",
-                r#"a.drop {"price":9}"#,
-                "recorded",
-                "act one/0 | keep price=9 | do one/0/do/0",
-            ),
-            (
-                "2d",
-                r#"a.drop {"price":8}"#,
-                "recorded",
-                "act one/0 | keep price=8 | do one/0/do/0",
-            ),
+            ("1d", r#"a.drop {"price":9}"#, "recorded", "act one/0 | keep price=9 | do one/0/do/0"),
+            ("2d", r#"a.drop {"price":8}"#, "recorded", "act one/0 | keep price=8 | do one/0/do/0"),
             ("3d", "wait", "", "fire one/repeat/0 | do one/repeat/0/do/0"),
             (
                 "4d",
@@ -79,13 +69,7 @@ fn the_first_on_transition_wins_but_patterns_still_count_the_signal() {
     let thanks = journey("{ on: a.file, do: [log: thanks] }, { to: end, all: [a.file] }");
     let both =
         "act one/0 | do one/0/do/0 | saw one/1 #0 | one>end 2 (signal one/1) | completed end done";
-    check(
-        &thanks,
-        &[
-            ("0s", "a.start", "started", "*"),
-            ("1h", "a.file", "moved", both),
-        ],
-    );
+    check(&thanks, &[("0s", "a.start", "started", "*"), ("1h", "a.file", "moved", both)]);
 }
 
 #[test]
@@ -101,9 +85,8 @@ fn every_other_trigger_acts_once_per_visit() {
         "all: [a.tick]",
         "sequence: [a.tick, a.tick], when: vars.n > 2",
     ] {
-        let text = journey(&format!(
-            "{{ {trigger}, do: [log: once] }}, {{ to: one, on: a.again }}"
-        ));
+        let text =
+            journey(&format!("{{ {trigger}, do: [log: once] }}, {{ to: one, on: a.again }}"));
         let mut world = check(&text, &[("0s", "a.start", "started", "*")]);
         for n in 1..=8 {
             let day = 4 + n;
@@ -131,20 +114,12 @@ fn a_held_signal_acts_after_the_hold_and_an_imported_one_sends_nothing() {
             ("0s", "a.start", "started", "*"),
             ("1h", "hold", "", "*"),
             ("2h", "a.drop", "held", "queue a.drop"),
-            (
-                "3h",
-                "resume",
-                "",
-                "resumed ann | take | act one/0 | do one/0/do/0",
-            ),
+            ("3h", "resume", "", "resumed ann | take | act one/0 | do one/0/do/0"),
         ],
     );
     let mut owner = Owner::new(&text, "9d");
     owner.step("row 1d a.start");
-    assert_eq!(
-        owner.step("row 2d a.drop"),
-        "act one/0 | do one/0/do/0 | skipped history import"
-    );
+    assert_eq!(owner.step("row 2d a.drop"), "act one/0 | do one/0/do/0 | skipped history import");
 }
 
 #[test]
@@ -153,10 +128,7 @@ fn why_the_diagram_and_the_list_of_changes_show_it() {
     let why = check(&text, &[("0s", "a.start", "started", "*")]).why("1h");
     assert!(why.text.ends_with("1 way out"), "{}", why.text);
     assert!(why.ways[0].stays && why.ways[0].to == "one");
-    assert_eq!(
-        why.ways[0].text,
-        "act and stay: waits for a signal `a.drop`"
-    );
+    assert_eq!(why.ways[0].text, "act and stay: waits for a signal `a.drop`");
     let compiled = compile(&text);
     assert!(compiled.features.contains(&Feature::StayTransitions));
     assert!(mermaid(&compiled).contains(r#"s0 -.->|"a.drop: act and stay"| s0"#));
@@ -171,19 +143,10 @@ fn why_the_diagram_and_the_list_of_changes_show_it() {
 fn lint_reports_one_that_does_nothing_and_does_not_count_it_as_a_way_out() {
     for (transitions, expected) in [
         ("{ on: a.x }", "a transition needs `to`, `do` or `keep`"),
-        (
-            "{ do: [log: x] }",
-            "a transition without `to` needs a trigger or `when`",
-        ),
+        ("{ do: [log: x] }", "a transition without `to` needs a trigger or `when`"),
         ("{ after: 1d, do: [log: x] }, { to: end, after: 2d }", ""),
-        (
-            "{ when: true, do: [log: x] }, { to: end, when: vars.n > 1 }",
-            "",
-        ),
-        (
-            "{ on: a.x, do: [email: { to: a@b.c, template: t, only_in_stage: true }] }",
-            "",
-        ),
+        ("{ when: true, do: [log: x] }, { to: end, when: vars.n > 1 }", ""),
+        ("{ on: a.x, do: [email: { to: a@b.c, template: t, only_in_stage: true }] }", ""),
         (
             "{ on: a.end, do: [log: x] }",
             "this transition can never fire: earlier transitions match all its signals",

@@ -47,11 +47,7 @@ fn one_signal_satisfies_one_entry() {
         (format!("all: [{EITHER}, {ID}]"), "id again pay pay", None),
         (format!("sequence: [{ID}, {PAY}]"), "pay id id pay", Some(4)),
     ] {
-        assert_eq!(
-            needed(&trigger, &files(kinds)),
-            expected,
-            "{trigger}: {kinds}"
-        );
+        assert_eq!(needed(&trigger, &files(kinds)), expected, "{trigger}: {kinds}");
     }
 }
 
@@ -59,13 +55,8 @@ fn one_signal_satisfies_one_entry() {
 fn why_names_the_entries_that_are_missing() {
     let text = journey(&format!("all: [a.file, {ID}, {PAY}]"));
     let id = r#"a.file {"kind":"id"}"#;
-    let world = check(
-        &text,
-        &[
-            ("0s", "a.start", "started", "*"),
-            ("1h", id, "unmatched", "saw one/0 #1"),
-        ],
-    );
+    let world =
+        check(&text, &[("0s", "a.start", "started", "*"), ("1h", id, "unmatched", "saw one/0 #1")]);
     assert_eq!(
         world.why("2h").ways[0].text,
         "to `end`: waits for a signal `a.file`, a signal `a.file` where signal.data.kind == 'pay'"

@@ -19,18 +19,10 @@ fn places_are_read_and_printed_as_released() {
         ("history", Part::History, None),
         ("enter/1", Part::Enter, action),
         ("leave/1", Part::Leave, action),
-        (
-            "stalled_after/pinned",
-            Part::StalledAfter,
-            Some(Item::Pinned),
-        ),
+        ("stalled_after/pinned", Part::StalledAfter, Some(Item::Pinned)),
         ("transition/2/do/1", Part::Transition(2), action),
         ("transition/2/acted", Part::Transition(2), Some(Item::Acted)),
-        (
-            "transition/2/keep/acted",
-            Part::Transition(2),
-            Some(Item::Keep("acted")),
-        ),
+        ("transition/2/keep/acted", Part::Transition(2), Some(Item::Keep("acted"))),
         ("deadline/0/escalate/1", Part::Deadline(0), action),
         ("repeat/0/do/1", Part::Repeat(0), action),
         ("remind/3/do/1", Part::Remind(3), action),
@@ -57,10 +49,7 @@ fn notes_are_told_from_facts() {
         ("vars.start/form", NoteKey::FromForm),
         ("vars.start/address", NoteKey::EntryAddress),
         ("vars.history/wake", NoteKey::Wake),
-        (
-            "vars.stage/a/remind/0",
-            NoteKey::Progress("stage/a/remind/0"),
-        ),
+        ("vars.stage/a/remind/0", NoteKey::Progress("stage/a/remind/0")),
     ] {
         assert_eq!(NoteKey::of(path), Some(key));
     }
@@ -79,14 +68,8 @@ fn notes_are_written_as_released() {
     world.step("2h", r#"a.x {"n":1}"#);
     let facts = &world.execution().facts;
     for (part, value) in [
-        (
-            "remind/0",
-            r#"{"date":"2026-01-05T11:00:00Z","rounds":[1]}"#,
-        ),
-        (
-            "transition/0",
-            r#"{"active_at":"2026-01-05T10:00:00Z","visit":1}"#,
-        ),
+        ("remind/0", r#"{"date":"2026-01-05T11:00:00Z","rounds":[1]}"#),
+        ("transition/0", r#"{"active_at":"2026-01-05T10:00:00Z","visit":1}"#),
         ("transition/1", "[3]"),
     ] {
         let note = facts.get(&format!("vars.stage/one/{part}"));
@@ -104,28 +87,16 @@ fn released_reasons_are_decoded() {
             "not connected: this node has no email relay (`[email]` in the configuration)",
             Reason::NoRelay,
         ),
-        (
-            "withdrawn: the broadcast is more than 24 hours late",
-            Reason::TooLate,
-        ),
+        ("withdrawn: the broadcast is more than 24 hours late", Reason::TooLate),
         ("their local time has passed", Reason::TimePassed),
         ("cancelled: the customer was merged", Reason::Cancelled),
-        (
-            "`a` cannot be computed: b",
-            Reason::Uncomputable("a` cannot be computed: b"),
-        ),
+        ("`a` cannot be computed: b", Reason::Uncomputable("a` cannot be computed: b")),
         (
             "the imported values take effect at the next live input of execution 7",
             Reason::AwaitsWake("7"),
         ),
-        (
-            "the signal was not recorded, because its customer has been erased",
-            Reason::NotRecorded,
-        ),
-        (
-            "it belonged to a customer who has been erased",
-            Reason::OwnerErased,
-        ),
+        ("the signal was not recorded, because its customer has been erased", Reason::NotRecorded),
+        ("it belonged to a customer who has been erased", Reason::OwnerErased),
         ("time repair", Reason::TimeCorrected),
         ("consent was dated in the future", Reason::TimeCorrected),
     ] {

@@ -50,18 +50,8 @@ fn a_result_is_matched_in_any_case_or_refused() {
         (choices, r#"" WON ""#, "bought", String::new()),
         (choices, r#""call back""#, "lost", String::new()),
         (choices, r#""3""#, "lost", String::new()),
-        (
-            choices,
-            r#""wom""#,
-            "call",
-            format!("`wom` is not an outcome of this task: {expected}"),
-        ),
-        (
-            choices,
-            "null",
-            "call",
-            format!("this task needs an outcome: {expected}"),
-        ),
+        (choices, r#""wom""#, "call", format!("`wom` is not an outcome of this task: {expected}")),
+        (choices, "null", "call", format!("this task needs an outcome: {expected}")),
         ("title: Call", r#""Won""#, "bought", String::new()),
         ("title: Call", r#"{"points":3}"#, "lost", String::new()),
     ] {
@@ -84,12 +74,7 @@ fn a_result_is_matched_in_any_case_or_refused() {
 fn notes_reach_the_timeline_and_the_journey() {
     let mut world = started("outcomes: [won, lost]");
     world.command(completion(&world, r#""Lost""#, " Too expensive "), None);
-    assert!(
-        world
-            .step("1h", "wait")
-            .1
-            .contains("done ann chose lost: Too expensive")
-    );
+    assert!(world.step("1h", "wait").1.contains("done ann chose lost: Too expensive"));
     assert_eq!(world.bodies()[1], r#""Notes: Too expensive""#);
 }
 
@@ -115,10 +100,7 @@ fn a_task_that_is_left_behind_is_marked_or_cancelled() {
         let (_, events) = world.step("1h", what);
         let open = world.execution().owed.iter().any(|o| o.number == first);
         assert_eq!(open, stale.is_none(), "{what}");
-        assert_eq!(
-            events.contains("skipped cancelled: the customer left the stage `call`"),
-            !open
-        );
+        assert_eq!(events.contains("skipped cancelled: the customer left the stage `call`"), !open);
         // The task that the end stage opens is neither cancelled nor stale.
         assert_eq!(events.matches("cancelled").count(), usize::from(!open));
     }

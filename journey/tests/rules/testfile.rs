@@ -36,20 +36,13 @@ fn a_test_file_passes_or_says_what_differs_and_where() {
     let compiled = compile(TWO);
     let report = testfile::run(TEST_FILE, &compiled).expect("a test file");
     assert!(report.passed(), "{report:#?}");
-    assert_eq!(
-        report.tests.iter().map(|t| t.steps).collect::<Vec<_>>(),
-        [3, 5]
-    );
+    assert_eq!(report.tests.iter().map(|t| t.steps).collect::<Vec<_>>(), [3, 5]);
     let wrong = TEST_FILE
         .replace("stage: late", "stage: two")
         .replace("waits: [a.end]", "waits: [a.never]");
     let report = testfile::run(&wrong, &compiled).expect("a test file");
-    let texts: Vec<String> = report
-        .tests
-        .iter()
-        .flat_map(|t| &t.failures)
-        .map(ToString::to_string)
-        .collect();
+    let texts: Vec<String> =
+        report.tests.iter().flat_map(|t| &t.failures).map(ToString::to_string).collect();
     assert_eq!(
         texts,
         [
@@ -98,10 +91,7 @@ fn a_test_file_expects_facts_kept_values_the_goal_and_incidents() {
         ),
         (
             &["{ after: 3d, signal: a.sent, expect: { kept: { van: 7 }, goal: in_time } }"],
-            &[
-                "kept.van: expected `7`, found `nothing`",
-                "goal: expected `in_time`, found `late`",
-            ],
+            &["kept.van: expected `7`, found `nothing`", "goal: expected `in_time`, found `late`"],
         ),
         (
             &["{ signal: x.y, expect: { facts: { Depot.Goods.weight: 5 } } }"],
@@ -134,20 +124,14 @@ fn a_test_file_expects_facts_kept_values_the_goal_and_incidents() {
     let compiled = compile(PARCEL);
     for (steps, expected) in cases {
         let report = testfile::run(&file(steps), &compiled).expect("a test file");
-        let found: Vec<&str> = report.tests[0]
-            .failures
-            .iter()
-            .map(|f| f.message.as_str())
-            .collect();
+        let found: Vec<&str> =
+            report.tests[0].failures.iter().map(|f| f.message.as_str()).collect();
         let same = found.len() == expected.len()
             && found.iter().zip(expected).all(|(f, e)| f.starts_with(e));
         assert!(same, "{steps:#?}\nexpected {expected:#?}\nfound {found:#?}");
     }
     let wrong = testfile::run(&file(&["expect: { goal: soon }"]), &compiled).expect_err("no goal");
-    assert!(
-        wrong.message.contains("expected in_time, late or none"),
-        "{wrong}"
-    );
+    assert!(wrong.message.contains("expected in_time, late or none"), "{wrong}");
 }
 
 #[test]
@@ -155,21 +139,9 @@ fn an_invalid_test_file_is_refused_with_a_location() {
     let compiled = compile(TWO);
     let table = [
         ("tests: [", "", 1),
-        (
-            "tests:\n  - test: a\n    customer: { id: c1 }\n    stepps: []\n",
-            "stepps",
-            4,
-        ),
-        (
-            "tests:\n  - test: a\n    customer: { Id: c1 }\n    steps: []\n",
-            "is not valid",
-            2,
-        ),
-        (
-            "tests:\n  - test: a\n    customer: {}\n    steps: []\n",
-            "at least one identifier",
-            2,
-        ),
+        ("tests:\n  - test: a\n    customer: { id: c1 }\n    stepps: []\n", "stepps", 4),
+        ("tests:\n  - test: a\n    customer: { Id: c1 }\n    steps: []\n", "is not valid", 2),
+        ("tests:\n  - test: a\n    customer: {}\n    steps: []\n", "at least one identifier", 2),
         (
             "tests:\n  - test: a\n    customer: { id: c1 }\n    steps:\n      - after: soon\n",
             "soon",
@@ -201,14 +173,8 @@ fn an_invalid_test_file_is_refused_with_a_location() {
 #[test]
 fn a_test_file_reads_values_as_a_journey_does() {
     let journey = TWO
-        .replace(
-            "journey: j",
-            "journey: j\nvariables: { x: { from: signal.data.x } }",
-        )
-        .replace(
-            "on: a.start",
-            "on: a.start, where: 'signal.data.land == \"NO\"'",
-        );
+        .replace("journey: j", "journey: j\nvariables: { x: { from: signal.data.x } }")
+        .replace("on: a.start", "on: a.start, where: 'signal.data.land == \"NO\"'");
     let compiled = compile(&journey);
     let file = |x: &str, expected: &str| {
         format!(
@@ -228,11 +194,7 @@ fn a_test_file_reads_values_as_a_journey_does() {
         let report = testfile::run(&file(x, expected), &compiled).expect("a test file");
         assert!(report.passed(), "{x}: {report:#?}");
     }
-    for number in [
-        "9223372036854775808",
-        "89310000000000000016",
-        "-9223372036854775809",
-    ] {
+    for number in ["9223372036854775808", "89310000000000000016", "-9223372036854775809"] {
         for (x, expected) in [(number, "1"), ("1", number)] {
             let problem = testfile::run(&file(x, expected), &compiled).expect_err(number);
             assert!(problem.message.contains("fit in 64 bits"), "{problem}");

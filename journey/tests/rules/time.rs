@@ -17,51 +17,21 @@ fn a_delay_fires_when_due_and_leaving_cancels_it() {
     check(
         &journey,
         &[
-            (
-                "0s",
-                "a.start",
-                "started one",
-                "start one 1 | arm one/0 11d",
-            ),
+            ("0s", "a.start", "started one", "start one 1 | arm one/0 11d"),
             ("10d", "wait", "", ""),
-            (
-                "11d",
-                "wait",
-                "",
-                "fire one/0 | one>end 2 (timer one/0) | completed end done",
-            ),
+            ("11d", "wait", "", "fire one/0 | one>end 2 (timer one/0) | completed end done"),
         ],
     );
     check(
         &journey,
         &[
-            (
-                "0s",
-                "a.start",
-                "started one",
-                "start one 1 | arm one/0 11d",
-            ),
-            (
-                "10d",
-                "a.up",
-                "moved one -> two",
-                "one>two 2 (signal one/1)",
-            ),
+            ("0s", "a.start", "started one", "start one 1 | arm one/0 11d"),
+            ("10d", "a.up", "moved one -> two", "one>two 2 (signal one/1)"),
             // The timer of the old visit is stale.
             ("12d", "wait", "", ""),
             // Re-entry starts over.
-            (
-                "20d",
-                "a.back",
-                "moved two -> one",
-                "two>one 3 (signal two/0) | arm one/0 31d",
-            ),
-            (
-                "31d",
-                "wait",
-                "",
-                "fire one/0 | one>end 4 (timer one/0) | completed end done",
-            ),
+            ("20d", "a.back", "moved two -> one", "two>one 3 (signal two/0) | arm one/0 31d"),
+            ("31d", "wait", "", "fire one/0 | one>end 4 (timer one/0) | completed end done"),
         ],
     );
 }
@@ -72,12 +42,7 @@ fn a_timer_due_at_the_time_of_a_signal_fires_before_it() {
         &stage("    transitions: [{ to: end, after: 1d }, { to: two, on: a.up }]"),
         &[
             ("0s", "a.start", "started one", "*"),
-            (
-                "1d",
-                "a.up",
-                "ended",
-                "fire one/0 | one>end 2 (timer one/0) | completed end done",
-            ),
+            ("1d", "a.up", "ended", "fire one/0 | one>end 2 (timer one/0) | completed end done"),
         ],
     );
 }
@@ -89,14 +54,8 @@ fn a_local_time_is_that_time_and_not_midnight() {
     for (way, due) in [
         ("at: Crm.Visit.begins", "1890m"),
         ("at: timestamp(Crm.Visit.begins) - duration('90m')", "30h"),
-        (
-            "at: 'timestamp(Crm.Visit.begins, \"Europe/Amsterdam\") - duration(\"30m\")'",
-            "30h",
-        ),
-        (
-            "after: { field: Crm.Visit.begins, offset: -30m, zone: Europe/Amsterdam }",
-            "30h",
-        ),
+        ("at: 'timestamp(Crm.Visit.begins, \"Europe/Amsterdam\") - duration(\"30m\")'", "30h"),
+        ("after: { field: Crm.Visit.begins, offset: -30m, zone: Europe/Amsterdam }", "30h"),
     ] {
         let journey = stage(&format!("    transitions: [{{ to: end, {way} }}]"));
         let signal = r#"Crm.Visit.planned {"begins":"2026-01-06T15:30"}"#;
@@ -127,10 +86,7 @@ fn a_journey_has_a_time_zone() {
         ("at: 2026-01-06T15:00Z", "31h"),
         ("at: 2026-01-06", "15h"),
         ("after: { days: 1, at: '15:00' }", "30h"),
-        (
-            "at: Crm.Visit.begins, when: now.getHours() + now.getHours('UTC') == 29",
-            "30h",
-        ),
+        ("at: Crm.Visit.begins, when: now.getHours() + now.getHours('UTC') == 29", "30h"),
     ] {
         let journey = stage(&format!("    transitions: [{{ to: end, {way} }}]"));
         let journey = journey.replace(
@@ -170,12 +126,7 @@ fn an_elapsed_delay_fires_as_soon_as_its_condition_holds() {
         &[
             ("0s", "a.start", "started one", "*"),
             ("1h", r#"a.x {"ok":true}"#, "recorded", "var ok=true"),
-            (
-                "2d",
-                "wait",
-                "",
-                "fire one/0 | one>end 2 (timer one/0) | completed end done",
-            ),
+            ("2d", "wait", "", "fire one/0 | one>end 2 (timer one/0) | completed end done"),
         ],
     );
 }
@@ -189,18 +140,8 @@ fn absence_fires_if_the_signal_does_not_arrive() {
         &journey,
         &[
             ("0s", "a.start", "started one", "start one 1 | arm one/0 3d"),
-            (
-                "1d",
-                r#"m.opened {"mail":2}"#,
-                "unmatched",
-                "unmatched m.opened",
-            ),
-            (
-                "3d",
-                "wait",
-                "",
-                "fire one/0 | one>end 2 (timer one/0) | completed end done",
-            ),
+            ("1d", r#"m.opened {"mail":2}"#, "unmatched", "unmatched m.opened"),
+            ("3d", "wait", "", "fire one/0 | one>end 2 (timer one/0) | completed end done"),
         ],
     );
     check(
@@ -222,20 +163,10 @@ fn absence_after_a_signal_starts_at_that_signal() {
             ("1d", "m.replied", "unmatched", "unmatched m.replied"),
             ("5d", "m.opened", "unmatched", "saw one/0 #0 | arm one/0 7d"),
             ("6d", "m.replied", "unmatched", "saw one/0 #1"),
-            (
-                "8d",
-                "m.opened",
-                "unmatched",
-                "saw one/0 #0 | arm one/0 10d #2",
-            ),
+            ("8d", "m.opened", "unmatched", "saw one/0 #0 | arm one/0 10d #2"),
             // The period starts with the first signal.
             ("9d", "m.opened", "unmatched", "unmatched m.opened"),
-            (
-                "10d",
-                "wait",
-                "",
-                "fire one/0 | one>end 2 (timer one/0) | completed end done",
-            ),
+            ("10d", "wait", "", "fire one/0 | one>end 2 (timer one/0) | completed end done"),
         ],
     );
 }
@@ -259,12 +190,7 @@ fn a_point_in_time_follows_the_fact_that_gives_it() {
                 "recorded",
                 r#"fact Crm.Deal.Due="2026-01-07T08:00:00Z" | arm one/0 2d #2"#,
             ),
-            (
-                "2d",
-                "wait",
-                "",
-                "fire one/0 | one>end 2 (timer one/0) | completed end done",
-            ),
+            ("2d", "wait", "", "fire one/0 | one>end 2 (timer one/0) | completed end done"),
         ],
     );
     // A time that is past is due at once.
@@ -272,18 +198,8 @@ fn a_point_in_time_follows_the_fact_that_gives_it() {
         &journey,
         &[
             ("0s", "a.start", "started one", "start one 1"),
-            (
-                "2d",
-                r#"Crm.Deal.updated {"Due":"2026-01-06T08:00:00Z"}"#,
-                "recorded",
-                "*",
-            ),
-            (
-                "2d",
-                "wait",
-                "",
-                "fire one/0 | one>end 2 (timer one/0) | completed end done",
-            ),
+            ("2d", r#"Crm.Deal.updated {"Due":"2026-01-06T08:00:00Z"}"#, "recorded", "*"),
+            ("2d", "wait", "", "fire one/0 | one>end 2 (timer one/0) | completed end done"),
         ],
     );
 }
@@ -356,18 +272,8 @@ fn the_goal_is_recorded_once_and_causes_no_move() {
         &journey,
         &[
             ("0s", "a.start", "started one", "start one 1"),
-            (
-                "1h",
-                "a.up",
-                "moved one -> two",
-                "one>two 2 (signal one/0) | goal in time",
-            ),
-            (
-                "2h",
-                "a.back",
-                "moved two -> one",
-                "two>one 3 (signal two/0)",
-            ),
+            ("1h", "a.up", "moved one -> two", "one>two 2 (signal one/0) | goal in time"),
+            ("2h", "a.back", "moved two -> one", "two>one 3 (signal two/0)"),
             ("3h", "a.up", "moved one -> two", "one>two 4 (signal one/0)"),
         ],
     );
@@ -375,12 +281,7 @@ fn the_goal_is_recorded_once_and_causes_no_move() {
         &journey,
         &[
             ("0s", "a.start", "started one", "start one 1"),
-            (
-                "2d",
-                "a.up",
-                "moved one -> two",
-                "one>two 2 (signal one/0) | goal late",
-            ),
+            ("2d", "a.up", "moved one -> two", "one>two 2 (signal one/0) | goal late"),
         ],
     );
 }
@@ -450,12 +351,7 @@ fn a_cancelled_absence_stays_cancelled_when_its_time_changes() {
     check(
         &journey,
         &[
-            (
-                "0s",
-                r#"a.start {"due":"2026-01-09T08:00:00Z"}"#,
-                "started one",
-                "*",
-            ),
+            ("0s", r#"a.start {"due":"2026-01-09T08:00:00Z"}"#, "started one", "*"),
             ("1d", "m.opened", "unmatched", "saw one/0 #0"),
             ("2d", r#"x.y {"n":1}"#, "recorded", "var n=1"),
             (
@@ -500,12 +396,7 @@ fn a_cancelled_absence_stays_cancelled_when_its_time_changes() {
                 "recorded",
                 r#"var due="2026-01-10T08:00:00Z" | arm one/0 5d #2"#,
             ),
-            (
-                "5d",
-                "wait",
-                "",
-                "fire one/0 | one>end 2 (timer one/0) | completed end done",
-            ),
+            ("5d", "wait", "", "fire one/0 | one>end 2 (timer one/0) | completed end done"),
         ],
     );
 }
@@ -524,12 +415,7 @@ fn the_goal_window_uses_event_time() {
             &journey,
             &[
                 ("0s", start, "started one", "start one 1"),
-                (
-                    "2d",
-                    up,
-                    "moved one -> two",
-                    &format!("one>two 2 (signal one/0) | {goal}"),
-                ),
+                ("2d", up, "moved one -> two", &format!("one>two 2 (signal one/0) | {goal}")),
             ],
         );
         assert!(world.execution().goal.is_some());
@@ -540,18 +426,9 @@ fn the_goal_window_uses_event_time() {
 fn expressions_accept_cel_durations_and_offsets() {
     // The clock starts at 2026-01-05T08:00Z.
     for (way, due) in [
-        (
-            "timestamp('2026-01-05T10:00:00Z') + duration('1.5h')",
-            "210m",
-        ),
-        (
-            "timestamp('2026-01-05T10:00', '+02:00') + duration('60000ms')",
-            "1m",
-        ),
-        (
-            "timestamp('2026-01-05T10:00', '-05:30') - duration('0.5h')",
-            "7h",
-        ),
+        ("timestamp('2026-01-05T10:00:00Z') + duration('1.5h')", "210m"),
+        ("timestamp('2026-01-05T10:00', '+02:00') + duration('60000ms')", "1m"),
+        ("timestamp('2026-01-05T10:00', '-05:30') - duration('0.5h')", "7h"),
     ] {
         let journey = stage(&format!("    transitions: [{{ to: end, at: \"{way}\" }}]"));
         let events = format!("start one 1 | arm one/0 {due}");
@@ -562,18 +439,10 @@ fn expressions_accept_cel_durations_and_offsets() {
             "    transitions: [{{ to: end, when: \"signal.time.getHours('{zone}') == 10\", on: a.x }}]"
         ))
     };
-    for (zone, answer) in [
-        ("+02:00", "moved one -> end"),
-        ("02:00", "moved one -> end"),
-        ("-02:00", "unmatched"),
-    ] {
-        check(
-            &hour(zone),
-            &[
-                ("0s", "a.start", "started one", "*"),
-                ("1m", "a.x", answer, "*"),
-            ],
-        );
+    for (zone, answer) in
+        [("+02:00", "moved one -> end"), ("02:00", "moved one -> end"), ("-02:00", "unmatched")]
+    {
+        check(&hour(zone), &[("0s", "a.start", "started one", "*"), ("1m", "a.x", answer, "*")]);
     }
     for zone in ["+2:00", "+24:00", "+01:60", "+0100"] {
         assert!(reading::zone_or_offset(zone).is_err(), "{zone}");

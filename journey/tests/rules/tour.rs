@@ -14,48 +14,28 @@ fn the_example_in_full_colour_runs() {
                 "started applied",
                 "*",
             ),
-            (
-                "1d",
-                r#"docs.file.uploaded {"kind":"kyc","application_id":"l1"}"#,
-                "unmatched",
-                "*",
-            ),
+            ("1d", r#"docs.file.uploaded {"kind":"kyc","application_id":"l1"}"#, "unmatched", "*"),
             (
                 "2d",
                 r#"docs.file.uploaded {"kind":"kyc","application_id":"l1","agent":"bo"} attributes={"country":"NL"}"#,
                 "moved applied -> documents_submitted",
                 "*",
             ),
-            (
-                "3d",
-                r#"desk.check.passed {"application_id":"l1"}"#,
-                "unmatched",
-                "*",
-            ),
+            ("3d", r#"desk.check.passed {"application_id":"l1"}"#, "unmatched", "*"),
             (
                 "4d",
                 r#"books.account.opened {"application_id":"l1"}"#,
                 "moved documents_submitted -> live",
                 "*",
             ),
-            (
-                "5d",
-                r#"Books.Invoice.updated {"Status":"Paid"}"#,
-                "recorded",
-                "*",
-            ),
+            ("5d", r#"Books.Invoice.updated {"Status":"Paid"}"#, "recorded", "*"),
             (
                 "6d",
                 r#"Desk.Department.updated {"Status":"Active"}"#,
                 "moved live -> disbursed",
                 "*",
             ),
-            (
-                "7d",
-                r#"crm.lead.deleted {"application_id":"l1"}"#,
-                "ended",
-                "",
-            ),
+            ("7d", r#"crm.lead.deleted {"application_id":"l1"}"#, "ended", ""),
         ],
     );
 }

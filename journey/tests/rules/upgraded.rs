@@ -14,9 +14,7 @@ use sojourn_journey::reading::Rules::{self, Current, Earlier};
 use std::sync::Arc;
 
 fn journey(text: &str, rules: Rules) -> Compiled {
-    let mut compiled = Journey::compile(text, &Known::default())
-        .expect(text)
-        .compiled;
+    let mut compiled = Journey::compile(text, &Known::default()).expect(text).compiled;
     compiled.base.corrected_from = (rules == Current).then(|| at("1d"));
     compiled
 }
@@ -24,9 +22,7 @@ fn journey(text: &str, rules: Rules) -> Compiled {
 fn customer(attributes: &str) -> Customer {
     let (mut customer, occurred) = (Customer::new(key()), at("0s"));
     for (name, value) in map(attributes) {
-        customer
-            .attributes
-            .insert(name, Attribute { value, occurred });
+        customer.attributes.insert(name, Attribute { value, occurred });
     }
     customer
 }
@@ -66,33 +62,14 @@ fn memberships_are_corrected_quietly_and_keep_what_history_has_lost() {
         ("has(customer.x)", true, false),
         ("count(a.order, 90d) == 2", true, true),
         ("count(a.order, 90d, signal.data.n > 100) == 2", false, true),
-        (
-            "count(a.order, 90d, signal.data.n != 150) == 1",
-            true,
-            false,
-        ),
+        ("count(a.order, 90d, signal.data.n != 150) == 1", true, false),
     ] {
         let mut record = customer(r#"{"x":null}"#);
         catch_up(&mut record, Earlier, when, &[EXPIRED, TEXT]);
-        assert_eq!(
-            record.audiences.is_member(Key::of("a"), at("1h")),
-            before,
-            "{when}"
-        );
-        assert!(
-            record
-                .audiences
-                .record()
-                .tallies
-                .iter()
-                .all(|t| t.failed.is_none())
-        );
+        assert_eq!(record.audiences.is_member(Key::of("a"), at("1h")), before, "{when}");
+        assert!(record.audiences.record().tallies.iter().all(|t| t.failed.is_none()));
         let index = catch_up(&mut record, Current, when, &[TEXT]);
-        assert_eq!(
-            record.audiences.is_member(Key::of("a"), at("1d1h")),
-            after,
-            "{when}"
-        );
+        assert_eq!(record.audiences.is_member(Key::of("a"), at("1d1h")), after, "{when}");
         assert_eq!(index.take_notice(&mut record, at("1d2h")), None, "{when}");
     }
 }
@@ -100,10 +77,7 @@ fn memberships_are_corrected_quietly_and_keep_what_history_has_lost() {
 #[test]
 fn armed_dates_keep_their_times_and_past_ones_do_not_fire() {
     for (attributes, expected) in [
-        (
-            r#"{"d":"1990-01-07","timezone":"Asia/Tokyo"}"#,
-            "2026-01-07T07:00:00Z",
-        ),
+        (r#"{"d":"1990-01-07","timezone":"Asia/Tokyo"}"#, "2026-01-07T07:00:00Z"),
         (r#"{"d":"January 6, 1990"}"#, "2027-01-06T07:00:00Z"),
     ] {
         for is_swept in [true, false] {
@@ -126,36 +100,11 @@ fn a_visit_in_progress_gains_only_future_timers() {
     const LOCAL: &str = "at: customer.d, zone: customer.time_zone";
     // The last two columns are the result in a visit from before the upgrade, and in a new one.
     for (way, value, existing, new) in [
-        (
-            "at: customer.d",
-            r#""01.01.2026""#,
-            "waits",
-            "2026-01-01T00:00:00Z",
-        ),
-        (
-            "at: customer.d",
-            "20260301",
-            "2026-03-01T00:00:00Z",
-            "2026-03-01T00:00:00Z",
-        ),
-        (
-            "after: { field: customer.d, offset: -59d }",
-            "20260301",
-            "waits",
-            "2026-01-01T00:00:00Z",
-        ),
-        (
-            "when: 'timestamp(customer.d).getFullYear() < 2026'",
-            "1700000000000",
-            "waits",
-            "moved",
-        ),
-        (
-            LOCAL,
-            r#""2026-03-01""#,
-            "2026-03-01T00:00:00Z",
-            "2026-02-28T15:00:00Z",
-        ),
+        ("at: customer.d", r#""01.01.2026""#, "waits", "2026-01-01T00:00:00Z"),
+        ("at: customer.d", "20260301", "2026-03-01T00:00:00Z", "2026-03-01T00:00:00Z"),
+        ("after: { field: customer.d, offset: -59d }", "20260301", "waits", "2026-01-01T00:00:00Z"),
+        ("when: 'timestamp(customer.d).getFullYear() < 2026'", "1700000000000", "waits", "moved"),
+        (LOCAL, r#""2026-03-01""#, "2026-03-01T00:00:00Z", "2026-02-28T15:00:00Z"),
     ] {
         let text = format!(
             "{{ journey: j, entry: [on: a.b], stages: [{{ stage: a, transitions: [{{ to: b, {way} }}] }}, {{ stage: b, end: done }}] }}"

@@ -26,27 +26,13 @@ fn bodies(keys: &str, data: &str) -> Vec<String> {
 
 #[test]
 fn a_repeat_knows_its_round() {
-    let repeat = |rest: &str| {
-        bodies(
-            &format!("repeat: {{ every: 1d, at_most: 3, {rest} }}"),
-            "{}",
-        )
-    };
-    assert_eq!(
-        repeat("do: [log: '{{ round }}']"),
-        [r#""1""#, r#""2""#, r#""3""#]
-    );
-    assert_eq!(
-        repeat("when: round != 2, do: [log: '{{ round | json }}']"),
-        ["1", "3"]
-    );
+    let repeat = |rest: &str| bodies(&format!("repeat: {{ every: 1d, at_most: 3, {rest} }}"), "{}");
+    assert_eq!(repeat("do: [log: '{{ round }}']"), [r#""1""#, r#""2""#, r#""3""#]);
+    assert_eq!(repeat("when: round != 2, do: [log: '{{ round | json }}']"), ["1", "3"]);
     let email = r#"when: round > 1, do: [email: { to: a@b.c, template: "{{ round == 3 ? 'offer' : 'nudge' }}" }]"#;
     assert_eq!(
         repeat(email),
-        [
-            r#"{"round":2,"template":"nudge"}"#,
-            r#"{"round":3,"template":"offer"}"#
-        ]
+        [r#"{"round":2,"template":"nudge"}"#, r#"{"round":3,"template":"offer"}"#]
     );
 }
 
@@ -55,15 +41,8 @@ fn round_exists_only_in_repeats_and_reminders() {
     let inside = journey("repeat: { every: 1d, do: [log: '{{ round }}'] }");
     assert_eq!(problems(&inside), "");
     assert!(compile(&inside).features.contains(&Feature::Rounds));
-    assert!(
-        compile(&journey("repeat: { every: 1d, do: [log: again] }"))
-            .features
-            .is_empty()
-    );
-    assert_eq!(
-        problems(&journey("enter: [log: '{{ round }}']")),
-        "nothing provides `round`"
-    );
+    assert!(compile(&journey("repeat: { every: 1d, do: [log: again] }")).features.is_empty());
+    assert_eq!(problems(&journey("enter: [log: '{{ round }}']")), "nothing provides `round`");
     let with_signal = journey("repeat: { every: 1d, when: signal.data.x == 1, do: [log: x] }");
     assert!(problems(&with_signal).contains("a repeat has no signal"));
 }
@@ -88,10 +67,7 @@ fn json_keeps_the_type_of_a_value_and_nothing_else_changes() {
         let expected = format!(r#"{{"v":[{sent}]}}"#);
         assert_eq!(bodies(&actions, data), [expected.as_str(); 2], "{written}");
         let features = &compile(&journey(&actions)).features;
-        assert_eq!(
-            features.contains(&Feature::TypedValues),
-            written.contains("json")
-        );
+        assert_eq!(features.contains(&Feature::TypedValues), written.contains("json"));
     }
     let misplaced = journey("enter: [log: '{{ customer.n | json | default: 0 }}']");
     assert!(problems(&misplaced).contains("must come last"));

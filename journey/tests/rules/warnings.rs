@@ -14,19 +14,13 @@ fn journey(stage: &str) -> String {
 /// Checks that, on 5 January 2026, each stage gets a warning that contains the given text, or no
 /// warning if that text is empty.
 fn check(table: &[(&str, &str)]) {
-    let known = Known {
-        now: Some(at("0s")),
-        ..Known::default()
-    };
+    let known = Known { now: Some(at("0s")), ..Known::default() };
     for (stage, words) in table {
         let checked = Journey::compile(&journey(stage), &known).expect(stage);
         let found: Vec<String> = checked.warnings.into_iter().map(|w| w.message).collect();
         match *words {
             "" => assert!(found.is_empty(), "{stage}: {found:?}"),
-            _ => assert!(
-                found.iter().any(|w| w.contains(words)),
-                "{stage}: {found:?}"
-            ),
+            _ => assert!(found.iter().any(|w| w.contains(words)), "{stage}: {found:?}"),
         }
     }
 }
@@ -75,31 +69,13 @@ fn a_migration_names_the_signals_and_results_that_it_loses() {
     let old = compile(&journey(&format!(
         "{task}, transitions: [{{ to: end, all: [a.x, a.y] }}, {{ to: end, when: has(action.check.status) }}]"
     )));
-    let new = compile(&journey(&format!(
-        "{task}, transitions: [{{ to: end, all: [a.x, a.z] }}]"
-    )));
-    let migration = &Migration {
-        from: 1,
-        to: 2,
-        ..Migration::default()
-    };
+    let new = compile(&journey(&format!("{task}, transitions: [{{ to: end, all: [a.x, a.z] }}]")));
+    let migration = &Migration { from: 1, to: 2, ..Migration::default() };
     let old = &*old;
-    let lost = |new| {
-        losses(
-            Versions {
-                migration,
-                old,
-                new,
-            },
-            "one",
-        )
-    };
+    let lost = |new| losses(Versions { migration, old, new }, "one");
     assert_eq!(lost(old), [] as [String; 0]);
     let found = lost(&new);
     assert_eq!(found.len(), 2, "{found:?}");
-    assert!(
-        found[0].contains("version 1 did not use `a.z`"),
-        "{found:?}"
-    );
+    assert!(found[0].contains("version 1 did not use `a.z`"), "{found:?}");
     assert!(found[1].contains("the result of `check`"), "{found:?}");
 }

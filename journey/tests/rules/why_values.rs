@@ -30,44 +30,23 @@ fn each_kind_of_condition_shows_its_values() {
         (r#"customer.status == "Paid""#, "is `paid`, expected `Paid`"),
         (r#""Paid" == customer.status"#, "is `paid`, expected `Paid`"),
         (r#"customer.status == "paid""#, "is `paid`"),
-        (
-            r#"customer.status != "paid""#,
-            "is `paid`, expected anything but `paid`",
-        ),
-        (
-            r#"customer.padded == "Paid""#,
-            r#"is `"Paid "`, expected `Paid`"#,
-        ),
+        (r#"customer.status != "paid""#, "is `paid`, expected anything but `paid`"),
+        (r#"customer.padded == "Paid""#, r#"is `"Paid "`, expected `Paid`"#),
         ("customer.code == 5", r#"is `"5"`, expected `5`"#),
         ("customer.score >= 50", "is `12`, expected at least `50`"),
         ("50 < customer.score", "is `12`, expected more than `50`"),
-        (
-            r#"customer.status in ["A"]"#,
-            r#"is `paid`, expected one of `["A"]`"#,
-        ),
-        (
-            r#""b" in customer.tags"#,
-            r#"is `["a"]`, expected to contain `b`"#,
-        ),
+        (r#"customer.status in ["A"]"#, r#"is `paid`, expected one of `["A"]`"#),
+        (r#""b" in customer.tags"#, r#"is `["a"]`, expected to contain `b`"#),
         ("size(customer.tags) == 0", "is `1`, expected `0`"),
         ("customer.ok", "is `false`, expected `true`"),
         ("!customer.ok", "is `false`"),
-        (
-            r#"customer.status.startsWith("P")"#,
-            "customer.status is `paid`",
-        ),
-        (
-            "(customer.ok || customer.score > 20)",
-            "customer.ok is `false`, customer.score is `12`",
-        ),
+        (r#"customer.status.startsWith("P")"#, "customer.status is `paid`"),
+        ("(customer.ok || customer.score > 20)", "customer.ok is `false`, customer.score is `12`"),
         ("customer.missing == 1", ""),
         ("customer.gaps[0] == 1", "has no value, expected `1`"),
         (r#"customer.word == "null""#, "is `null`"),
         ("happened(a.other)", "has never happened"),
-        (
-            "happened(a.start, 5m)",
-            "last happened at 2026-01-05T08:00:00Z",
-        ),
+        ("happened(a.start, 5m)", "last happened at 2026-01-05T08:00:00Z"),
     ] {
         assert_eq!(observed(condition).detail, detail, "{condition}");
     }
@@ -132,11 +111,7 @@ fn only_rules_that_can_read_a_signal_are_checked_on_each_one() {
         let is_per_signal = why.ways[0].parts[0].state == Holds::PerSignal;
         assert_eq!(is_per_signal, reads_signal, "{trigger}");
         assert_eq!(why.exits[0].parts[0].state, Holds::PerSignal);
-        assert!(
-            why.exits[0]
-                .text
-                .ends_with("miss signals that change no value")
-        );
+        assert!(why.exits[0].text.ends_with("miss signals that change no value"));
     }
 }
 
@@ -145,11 +120,7 @@ fn parts_are_joined_as_the_condition_joins_them() {
     for (when, joined, any) in [
         ("customer.a || customer.b", "; or `customer.b`", true),
         ("customer.a && customer.b", "; and `customer.b`", false),
-        (
-            "(customer.a || customer.b) && customer.c",
-            "; and `customer.c`",
-            false,
-        ),
+        ("(customer.a || customer.b) && customer.c", "; and `customer.c`", false),
     ] {
         let way = after_two_signals(&format!("when: '{when}'")).ways.remove(0);
         assert!(way.text.contains(joined), "{}", way.text);

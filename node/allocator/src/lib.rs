@@ -35,11 +35,7 @@ unsafe impl GlobalAlloc for MiMalloc {
         }
         // SAFETY: any size will do, and a layout's alignment is a power of two.
         let block = unsafe {
-            if align <= ALIGNED_TO {
-                mi_malloc(size)
-            } else {
-                mi_malloc_aligned(size, align)
-            }
+            if align <= ALIGNED_TO { mi_malloc(size) } else { mi_malloc_aligned(size, align) }
         };
         block.cast()
     }
@@ -49,11 +45,7 @@ unsafe impl GlobalAlloc for MiMalloc {
         let (size, align) = (thread_cache::rounded(layout.size()), layout.align());
         // SAFETY: as for `alloc`.
         let block = unsafe {
-            if align <= ALIGNED_TO {
-                mi_zalloc(size)
-            } else {
-                mi_zalloc_aligned(size, align)
-            }
+            if align <= ALIGNED_TO { mi_zalloc(size) } else { mi_zalloc_aligned(size, align) }
         };
         block.cast()
     }

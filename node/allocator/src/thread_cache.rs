@@ -35,11 +35,7 @@ thread_local! {
 /// The size to allocate, so that the block can serve every other size of its class.
 #[inline]
 pub fn rounded(size: usize) -> usize {
-    if size <= SMALL {
-        size.next_multiple_of(STEP)
-    } else {
-        size.next_multiple_of(LARGE_STEP)
-    }
+    if size <= SMALL { size.next_multiple_of(STEP) } else { size.next_multiple_of(LARGE_STEP) }
 }
 
 #[inline]

@@ -67,9 +67,7 @@ pub async fn endpoint(
     notice: &Notice,
 ) -> Result<(), NoticeError> {
     let view = api.catalog.newest();
-    let endpoint = view
-        .workspace(workspace)
-        .and_then(|w| w.endpoints.get(name));
+    let endpoint = view.workspace(workspace).and_then(|w| w.endpoints.get(name));
     let endpoint = endpoint.ok_or_else(|| no_endpoint(name))?;
     let sender = api.endpoints.sender(workspace, endpoint);
     if api.actions.is_sandbox(workspace) {

@@ -37,6 +37,5 @@ pub(crate) const ALL: &[Capacity] = &[
 
 fn journeys(state: &CatalogState, space: &str) -> usize {
     let from = state.journeys.range((space.to_owned(), String::new())..);
-    from.take_while(|((workspace, _), _)| workspace == space)
-        .count()
+    from.take_while(|((workspace, _), _)| workspace == space).count()
 }

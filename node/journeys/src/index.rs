@@ -99,13 +99,9 @@ impl Indexes {
     /// Returns a shard's indexes, which start empty.
     pub fn of(shard: &Shard) -> Arc<Indexes> {
         let mut state = shard.context.state.lock();
-        let known = state
-            .indexes
-            .clone()
-            .map(|known| known as Arc<dyn Any + Send + Sync>);
-        let indexes: Arc<Indexes> = known
-            .and_then(|known| known.downcast().ok())
-            .unwrap_or_default();
+        let known = state.indexes.clone().map(|known| known as Arc<dyn Any + Send + Sync>);
+        let indexes: Arc<Indexes> =
+            known.and_then(|known| known.downcast().ok()).unwrap_or_default();
         state.indexes = Some(indexes.clone());
         indexes
     }
@@ -179,11 +175,7 @@ impl Tables {
 
     /// The number of customers that have to be read again.
     fn backlog(&self) -> usize {
-        self.progress
-            .iter()
-            .map(|part| part.stale.len())
-            .max()
-            .unwrap_or(0)
+        self.progress.iter().map(|part| part.stale.len()).max().unwrap_or(0)
     }
 
     /// The part that the job works on next.
@@ -198,8 +190,7 @@ impl Tables {
         let progress = &self.progress[part as usize];
         let stale = progress.stale.iter().take(part.batch_size());
         let reread = || Work::Reread(stale.copied().collect());
-        self.unread(part)
-            .map(|_| progress.uncovered().map_or_else(reread, Work::Extend))
+        self.unread(part).map(|_| progress.uncovered().map_or_else(reread, Work::Extend))
     }
 
     fn insert(&mut self, part: Part, batch: Batch) {
@@ -240,18 +231,12 @@ impl Work {
     fn read(self, shard: &Shard, part: Part) -> Result<Batch, ReadError> {
         let mut batch = Batch::default();
         let mut read = |first: u64, last: u64| match part {
-            Part::Running => rows::read(
-                shard,
-                &Filter::running(),
-                first..=last,
-                &mut batch.executions,
-            ),
-            Part::Executions => rows::read(
-                shard,
-                &Filter::EVERYTHING,
-                first..=last,
-                &mut batch.executions,
-            ),
+            Part::Running => {
+                rows::read(shard, &Filter::running(), first..=last, &mut batch.executions)
+            }
+            Part::Executions => {
+                rows::read(shard, &Filter::EVERYTHING, first..=last, &mut batch.executions)
+            }
             Part::Customers => texts::read(shard, first..=last, &mut batch.customers),
         };
         match self {
@@ -265,9 +250,7 @@ impl Work {
             Work::Reread(hashes) => {
                 // If at least half of a range has changed, reading all of it is cheaper than a seek for each hash.
                 if let [first, .., last] = hashes[..]
-                    && scan::slots(shard, first..=last, 2 * hashes.len())
-                        .1
-                        .is_none()
+                    && scan::slots(shard, first..=last, 2 * hashes.len()).1.is_none()
                 {
                     read(first, last)?;
                 } else {
@@ -292,38 +275,19 @@ mod tests {
         let mut tables = indexes.tables.lock();
         let mut unread_after = |part: Part, hashes: &[u64], covered: Option<u64>| {
             indexes.take_changes(&mut tables);
-            let batch = Batch {
-                hashes: hashes.to_vec(),
-                covered,
-                ..Batch::default()
-            };
+            let batch = Batch { hashes: hashes.to_vec(), covered, ..Batch::default() };
             tables.insert(part, batch);
             [Part::Running, Part::Executions, Part::Customers].map(|part| tables.unread(part))
         };
         let end = Some(u64::MAX);
-        assert_eq!(
-            unread_after(Part::Executions, &[3], Some(4)),
-            [Some(5), Some(5), Some(0)]
-        );
-        assert_eq!(
-            unread_after(Part::Running, &[7], end),
-            [None, Some(5), Some(0)]
-        );
+        assert_eq!(unread_after(Part::Executions, &[3], Some(4)), [Some(5), Some(5), Some(0)]);
+        assert_eq!(unread_after(Part::Running, &[7], end), [None, Some(5), Some(0)]);
 
         indexes.changed(3, false);
         indexes.changed(7, false);
-        assert_eq!(
-            unread_after(Part::Running, &[3], None),
-            [Some(7), Some(3), Some(0)]
-        );
-        assert_eq!(
-            unread_after(Part::Executions, &[7], end),
-            [None, Some(3), Some(0)]
-        );
-        assert_eq!(
-            unread_after(Part::Customers, &[3, 7], end),
-            [None, Some(3), None]
-        );
+        assert_eq!(unread_after(Part::Running, &[3], None), [Some(7), Some(3), Some(0)]);
+        assert_eq!(unread_after(Part::Executions, &[7], end), [None, Some(3), Some(0)]);
+        assert_eq!(unread_after(Part::Customers, &[3, 7], end), [None, Some(3), None]);
         assert_eq!(unread_after(Part::Executions, &[3], None), [None; 3]);
     }
 
@@ -331,9 +295,7 @@ mod tests {
     fn an_erasure_removes_only_its_own_row_and_voids_a_batch_in_progress() {
         let (indexes, hashes) = (Indexes::default(), vec![1, 2, 3]);
         let customer = Customer::new(Identifier::new("id", "ann").unwrap());
-        let entries = hashes
-            .iter()
-            .map(|hash| (*hash, texts::Entry::new("shop", &customer)));
+        let entries = hashes.iter().map(|hash| (*hash, texts::Entry::new("shop", &customer)));
         indexes.tables.lock().insert(
             Part::Customers,
             Batch {

@@ -93,9 +93,7 @@ impl Walk {
             for record in
                 records.filter(|record| record.workspace == workspace && texts::is_customer(record))
             {
-                is_full |= visit(hash, record)
-                    .map_err(|error| unreadable(&error))?
-                    .is_break();
+                is_full |= visit(hash, record).map_err(|error| unreadable(&error))?.is_break();
             }
         }
         Ok(String::new())

@@ -94,12 +94,7 @@ fn row(caller: &Caller, operation: &str, workspace: &str) -> AuditRow {
         via: via.to_owned(),
         credential: credential.to_owned(),
         address: caller.address.map(|ip| ip.to_string()).unwrap_or_default(),
-        workspace: if workspace == EVERYWHERE {
-            ""
-        } else {
-            workspace
-        }
-        .to_owned(),
+        workspace: if workspace == EVERYWHERE { "" } else { workspace }.to_owned(),
         operation: match operation.strip_prefix("/sojourn.v1.") {
             Some(method) => method.replace('/', "."),
             None => operation.to_owned(),
@@ -179,13 +174,7 @@ impl AuditedCall {
             && self.from_client
             && status.code() == Code::PermissionDenied
         {
-            refused(
-                api,
-                &call.caller,
-                self.path,
-                &operation.row.workspace,
-                &status,
-            );
+            refused(api, &call.caller, self.path, &operation.row.workspace, &status);
         }
         status
     }

@@ -156,13 +156,7 @@ pub fn seeds(config: &Config) -> Result<Seeds, NodeError> {
     };
     let mut former_peers = removed::peers_to_rejoin(&config.data.dir);
     former_peers.retain(|address| !config.cluster.join.contains(address));
-    config
-        .cluster
-        .join
-        .iter()
-        .chain(&former_peers)
-        .map(connection)
-        .collect()
+    config.cluster.join.iter().chain(&former_peers).map(connection).collect()
 }
 
 /// Opens the catalog, and waits until it is recent enough to serve requests from.
@@ -183,14 +177,12 @@ pub async fn open_catalog(
     let begins = folder.node == 1 && joined.is_none();
     let group = if begins && !folder.had_log() {
         let voters = vec![folder.node];
-        host.open_group(GroupId::CATALOG, machine.clone(), voters)
-            .await
+        host.open_group(GroupId::CATALOG, machine.clone(), voters).await
     } else {
         let rank = usize::try_from(folder.node.saturating_sub(1)).unwrap_or(0) % 5;
         // Rank by node ID, because the layout is stored in the catalog itself. After many replacements, several replicas may
         // share a rank, and so an election window.
-        host.join_group(GroupId::CATALOG, machine.clone(), rank)
-            .await
+        host.join_group(GroupId::CATALOG, machine.clone(), rank).await
     };
     let group = group.map_err(NodeError::Open)?;
     report_rebuild(&group, known);
@@ -218,9 +210,7 @@ pub async fn open_catalog(
         match owner.await {
             Ok(role) => {
                 if let Role::Closed { reason } = &*role {
-                    return Err(NodeError::Other(format!(
-                        "the catalog cannot open: {reason}"
-                    )));
+                    return Err(NodeError::Other(format!("the catalog cannot open: {reason}")));
                 }
             }
             Err(e) => return Err(NodeError::other(&e)),
@@ -276,12 +266,8 @@ pub async fn open_catalog(
 /// against the past, when the cluster was still open or a revoked token was still valid.
 async fn replayed(catalog: &Catalog, me: NodeId, was_guarded: bool) -> Result<(), RecvError> {
     let (mut cluster, mut access) = (catalog.cluster(), catalog.watch_access());
-    cluster
-        .wait_for(|cluster| cluster.layout.is_some() && cluster.last_node >= me)
-        .await?;
-    access
-        .wait_for(|access| access.guarded || !was_guarded)
-        .await?;
+    cluster.wait_for(|cluster| cluster.layout.is_some() && cluster.last_node >= me).await?;
+    access.wait_for(|access| access.guarded || !was_guarded).await?;
     Ok(())
 }
 
@@ -353,10 +339,7 @@ pub async fn say_where(
     if let Ok(None) = join::announced(&membership.topology.cluster(), &request) {
         return;
     }
-    let request = wire::AnnounceRequest {
-        start: membership.search.introductions.start,
-        ..request
-    };
+    let request = wire::AnnounceRequest { start: membership.search.introductions.start, ..request };
     if let Err(error) = join::announce(&membership.transport, &seeds, request).await {
         unwanted.send_replace(Some(error.to_string()));
     }

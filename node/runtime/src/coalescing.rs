@@ -18,10 +18,7 @@ pub struct Coalescing<S> {
 
 impl<S> Coalescing<S> {
     pub fn new(stream: S) -> Self {
-        Coalescing {
-            stream,
-            yielded: false,
-        }
+        Coalescing { stream, yielded: false }
     }
 }
 

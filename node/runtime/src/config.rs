@@ -258,9 +258,7 @@ fn host_name() -> Option<String> {
 impl Default for Config {
     fn default() -> Self {
         Config {
-            data: Data {
-                dir: "sojourn-data".into(),
-            },
+            data: Data { dir: "sojourn-data".into() },
             listen: Listen::default(),
             cluster: Cluster {
                 shards: 16,
@@ -340,15 +338,9 @@ impl Config {
         let mut figment = Figment::from(Serialized::defaults(Config::default()));
         if let Some(file) = file {
             if !file.is_file() {
-                return Err(format!(
-                    "configuration file {} does not exist",
-                    file.display()
-                ));
+                return Err(format!("configuration file {} does not exist", file.display()));
             }
-            if file
-                .metadata()
-                .is_ok_and(|found| found.len() > CONFIG_BYTES)
-            {
+            if file.metadata().is_ok_and(|found| found.len() > CONFIG_BYTES) {
                 return Err(format!(
                     "configuration file {} is too large: the limit is {} MiB; check that it is the right file",
                     file.display(),
@@ -357,17 +349,10 @@ impl Config {
             }
             figment = figment.merge(reading::Toml::file_exact(file));
         }
-        figment = figment.merge(
-            Env::prefixed("SOJOURN_")
-                .filter(|k| k.as_str().contains("__"))
-                .split("__"),
-        );
+        figment = figment
+            .merge(Env::prefixed("SOJOURN_").filter(|k| k.as_str().contains("__")).split("__"));
         let mut config: Config = figment.extract().map_err(|errors| {
-            errors
-                .into_iter()
-                .map(reading::explain)
-                .collect::<Vec<_>>()
-                .join("; ")
+            errors.into_iter().map(reading::explain).collect::<Vec<_>>().join("; ")
         })?;
         config.file = file.map(Path::to_owned);
         if let Some(dir) = &flags.data {
@@ -416,9 +401,7 @@ impl Config {
     pub fn check(&self) -> Result<(), String> {
         let shards = self.cluster.shards;
         if !shards.is_power_of_two() || shards > 1_024 {
-            return Err(format!(
-                "cluster.shards is {shards}: expected a power of two, 1 to 1024"
-            ));
+            return Err(format!("cluster.shards is {shards}: expected a power of two, 1 to 1024"));
         }
         if !matches!(self.cluster.removed_exit_code, 1 | 5) {
             return Err(format!(
@@ -430,10 +413,7 @@ impl Config {
         self.secrets.check()?;
         for seed in &self.cluster.join {
             let port = seed.rsplit_once(':').filter(|(host, _)| !host.is_empty());
-            if port
-                .and_then(|(_, port)| port.parse::<u16>().ok())
-                .is_none()
-            {
+            if port.and_then(|(_, port)| port.parse::<u16>().ok()).is_none() {
                 return Err(format!(
                     "cluster.join contains {seed:?}: expected a node's peer address as host:port"
                 ));

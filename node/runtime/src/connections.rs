@@ -128,9 +128,7 @@ impl Connection {
     pub async fn peek(&mut self) -> io::Result<u8> {
         let mut byte = [0];
         let peeked = std::future::poll_fn(|cx| {
-            self.poll_io(cx, |stream, cx| {
-                stream.poll_peek(cx, &mut ReadBuf::new(&mut byte))
-            })
+            self.poll_io(cx, |stream, cx| stream.poll_peek(cx, &mut ReadBuf::new(&mut byte)))
         });
         match peeked.await? {
             0 => Err(io::ErrorKind::UnexpectedEof.into()),

@@ -19,10 +19,8 @@ use tokio_util::sync::CancellationToken;
 use tonic::{Code, Status};
 
 /// The reply to signals and commands while a restored cluster is suspended.
-pub const SUSPENDED: Reply = Reply::Overloaded {
-    cause: "suspended",
-    retry_after: std::time::Duration::from_secs(1),
-};
+pub const SUSPENDED: Reply =
+    Reply::Overloaded { cause: "suspended", retry_after: std::time::Duration::from_secs(1) };
 
 /// The services that all features share. A feature keeps its own state in its [`service!`](crate::service).
 pub struct ApiContext {
@@ -81,11 +79,7 @@ impl ApiContext {
         let why = format!(
             "{message} was not sent because sending is paused; see `sojourn sending status`"
         );
-        Err(errors::with_reason(
-            Code::FailedPrecondition,
-            "refused",
-            why,
-        ))
+        Err(errors::with_reason(Code::FailedPrecondition, "refused", why))
     }
 
     /// Checks that the cluster may use a feature.
@@ -110,10 +104,7 @@ async fn answered(
     reply: oneshot::Receiver<Reply>,
     call: &CallContext,
 ) -> Reply {
-    if let Err(Undelivered {
-        responder, reply, ..
-    }) = submitted
-    {
+    if let Err(Undelivered { responder, reply, .. }) = submitted {
         responder.give(reply.clone());
         return reply;
     }
@@ -156,28 +147,16 @@ impl ApiContext {
         }
         if !call.forwarded {
             if self.topology.is_suspended() {
-                return Err(Undelivered {
-                    customer,
-                    input,
-                    responder,
-                    reply: SUSPENDED,
-                });
+                return Err(Undelivered { customer, input, responder, reply: SUSPENDED });
             }
-            return self
-                .router
-                .submit(&self.queue, (customer, input), responder, call.until);
+            return self.router.submit(&self.queue, (customer, input), responder, call.until);
         }
         let submitted = submit_here(&self.shards, &self.disk_full, customer, input, responder);
         submitted.map_err(|undelivered| match undelivered.reply {
             Reply::NotOwner => {
-                let elsewhere = self
-                    .owners
-                    .not_owner(self.shards.of(undelivered.customer.hash));
+                let elsewhere = self.owners.not_owner(self.shards.of(undelivered.customer.hash));
                 let reply = Reply::Error(errors::item_error(&elsewhere));
-                Undelivered {
-                    reply,
-                    ..undelivered
-                }
+                Undelivered { reply, ..undelivered }
             }
             _ => undelivered,
         })

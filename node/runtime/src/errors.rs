@@ -90,10 +90,7 @@ fn short(text: &str, most: usize) -> String {
 
 /// Reports one invalid field.
 pub fn invalid_field(field: &str, description: impl Into<String>) -> Status {
-    invalid(&[Violation {
-        field: field.into(),
-        description: description.into(),
-    }])
+    invalid(&[Violation { field: field.into(), description: description.into() }])
 }
 
 /// An error with a machine-readable reason.
@@ -104,10 +101,8 @@ pub fn with_reason(code: Code, reason: &str, text: impl Into<String>) -> Status 
 
 /// Rejects a token, and gives its public ID, if any, for the audit trail.
 pub(crate) fn unauthenticated(reason: &str, text: &str, credential: Option<String>) -> Status {
-    let metadata: HashMap<_, _> = credential
-        .into_iter()
-        .map(|id| (CREDENTIAL.to_owned(), id))
-        .collect();
+    let metadata: HashMap<_, _> =
+        credential.into_iter().map(|id| (CREDENTIAL.to_owned(), id)).collect();
     let details = ErrorDetails::with_error_info(reason, DOMAIN, metadata);
     status(Code::Unauthenticated, text, details)
 }
@@ -161,9 +156,7 @@ pub struct Moved {
 
 /// Reports that nothing was done because this node is not the owner, and names the owner if it is known.
 pub fn not_owner(moved: &Moved) -> Status {
-    let what = moved
-        .shard
-        .map_or_else(|| "the catalog".to_owned(), |n| format!("shard {n}"));
+    let what = moved.shard.map_or_else(|| "the catalog".to_owned(), |n| format!("shard {n}"));
     let mut metadata = HashMap::new();
     if let Some(shard) = moved.shard {
         metadata.insert("shard".to_owned(), shard.to_string());
@@ -177,9 +170,7 @@ pub fn not_owner(moved: &Moved) -> Status {
         }
         (Some(owner), address) => {
             metadata.insert("owner".to_owned(), owner.to_string());
-            let at = address
-                .as_ref()
-                .map_or_else(String::new, |a| format!(", {a}"));
+            let at = address.as_ref().map_or_else(String::new, |a| format!(", {a}"));
             metadata.extend(address.clone().map(|a| ("address".to_owned(), a)));
             let owner = moved.names.node(owner);
             format!("{what} is owned by {owner}{at}; nothing was done; try again there")
@@ -266,9 +257,7 @@ pub fn item_of(reply: Reply) -> v1::ItemResult {
         Reply::Link(answer) => Item::Error(crate::router::peer::answer_as_error(answer)),
         other => Item::Error(item_error(&status_of(other))),
     };
-    v1::ItemResult {
-        result: Some(result),
-    }
+    v1::ItemResult { result: Some(result) }
 }
 
 /// Converts a gRPC status to a batch item's error.
@@ -278,9 +267,7 @@ pub fn item_error(status: &Status) -> v1::ItemError {
     v1::ItemError {
         code: status.code() as i32,
         message: status.message().to_owned(),
-        cause: details
-            .error_info()
-            .map_or_else(|| "field".into(), |i| i.reason.clone()),
+        cause: details.error_info().map_or_else(|| "field".into(), |i| i.reason.clone()),
         retry_after_ms: retry.map_or(0, |d| i64::try_from(d.as_millis()).unwrap_or(i64::MAX)),
         violations: details
             .bad_request()

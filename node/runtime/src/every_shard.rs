@@ -63,10 +63,7 @@ fn query<'a, 'h: 'a>(
             })
         };
         let reads = call.shards(0, api.shards.count()).map(|number| async move {
-            let call = CallContext {
-                until,
-                ..call.of_shard(number)
-            };
+            let call = CallContext { until, ..call.of_shard(number) };
             let response = api.owners.run_read(&call, number, request, None, scan);
             (number, response.await)
         });

@@ -36,10 +36,7 @@ pub fn workspace(name: &str) -> Result<&str, Status> {
 /// The identifier is missing or invalid.
 pub fn identifier(field: &str, identifier: Option<v1::Identifier>) -> Result<Identifier, Status> {
     let Some(identifier) = identifier else {
-        return Err(errors::invalid_field(
-            field,
-            "it is missing: expected name and value",
-        ));
+        return Err(errors::invalid_field(field, "it is missing: expected name and value"));
     };
     let raw = identifier_from(identifier);
     Identifier::new(&raw.name, &raw.value).map_err(|why| errors::invalid_field(field, why))
@@ -62,13 +59,10 @@ pub fn actor(actor: &str) -> Result<&str, Status> {
 /// The cluster has no such shard.
 pub fn shard_of(membership: &ClusterContext, shard: u32) -> Result<u16, Status> {
     let count = membership.shards.count();
-    u16::try_from(shard)
-        .ok()
-        .filter(|n| *n < count)
-        .ok_or_else(|| {
-            errors::invalid_field(
-                "shard",
-                format!("found {shard}, expected 0 to {}", count.saturating_sub(1)),
-            )
-        })
+    u16::try_from(shard).ok().filter(|n| *n < count).ok_or_else(|| {
+        errors::invalid_field(
+            "shard",
+            format!("found {shard}, expected 0 to {}", count.saturating_sub(1)),
+        )
+    })
 }

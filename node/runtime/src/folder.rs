@@ -125,23 +125,12 @@ impl NewFolder {
         write_durably(&dir, "node-id", &node.to_string()).map_err(writing)?;
         // Written last, because it marks the folder as complete.
         let level = FolderLevel::create(&dir, level).map_err(writing)?;
-        Ok(Folder {
-            dir,
-            cluster,
-            node,
-            level: Arc::new(level),
-            _lock: self.lock,
-        })
+        Ok(Folder { dir, cluster, node, level: Arc::new(level), _lock: self.lock })
     }
 }
 
 fn fail(dir: &Path, why: String) -> FolderError {
-    FolderError {
-        dir: dir.to_owned(),
-        why,
-        locked: false,
-        data: false,
-    }
+    FolderError { dir: dir.to_owned(), why, locked: false, data: false }
 }
 
 impl Folder {
@@ -179,10 +168,7 @@ impl Folder {
     /// When it belongs to another node, is in use, of another format, or cannot be written.
     pub fn open(dir: &Path) -> Result<Found, FolderError> {
         let fail = |why: String| fail(dir, why);
-        let unsafe_data = |why: String| FolderError {
-            data: true,
-            ..fail(why)
-        };
+        let unsafe_data = |why: String| FolderError { data: true, ..fail(why) };
         if dir.exists() && !dir.is_dir() {
             return Err(fail(
                 "it is a file, expected a directory; choose another with --data".into(),
@@ -222,10 +208,7 @@ impl Folder {
                 ));
             }
             permissions::make_private(dir);
-            return Ok(Found::New(NewFolder {
-                dir: dir.to_owned(),
-                lock,
-            }));
+            return Ok(Found::New(NewFolder { dir: dir.to_owned(), lock }));
         }
         let level = FolderLevel::read(dir).map_err(unsafe_data)?;
         let read = |name: &str| read_text(&dir.join(name)).map_err(unsafe_data);

@@ -57,10 +57,7 @@ async fn serve(
         .add_routes(services)
         .add_service(health_service.accept_compressed(Gzip))
         .add_service(InterceptedService::new(reflection::v1(), any_identity(api)))
-        .add_service(InterceptedService::new(
-            reflection::v1alpha(),
-            any_identity(api),
-        ))
+        .add_service(InterceptedService::new(reflection::v1alpha(), any_identity(api)))
         .serve_with_incoming_shutdown(ports.incoming, closing.cancelled_owned());
     tokio::select! {
         ended = served => ended?,
@@ -93,12 +90,9 @@ async fn follow_readiness(api: &ApiContext, health: &HealthReporter) {
         }
         let pause = tokio::time::sleep(HEALTH_EVERY);
         match status {
-            ServingStatus::Serving => api
-                .membership
-                .stopping
-                .run_until_cancelled(pause)
-                .await
-                .unwrap_or_default(),
+            ServingStatus::Serving => {
+                api.membership.stopping.run_until_cancelled(pause).await.unwrap_or_default()
+            }
             _ => pause.await,
         }
     }

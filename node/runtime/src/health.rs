@@ -38,9 +38,7 @@ pub fn status(membership: &ClusterContext) -> v1::ClusterStatus {
     let pauses = state.sending.all().map(sending::problem);
     status.problems.extend(pauses);
     status.problems.extend(restored::paused(&state));
-    status
-        .problems
-        .extend(tokens::expiring(&state.access, status.at));
+    status.problems.extend(tokens::expiring(&state.access, status.at));
     for notices in membership.notices.read().iter() {
         status.problems.extend(notices(&state));
     }
@@ -72,9 +70,5 @@ pub async fn log_changes(membership: Arc<ClusterContext>) {
 /// `shard 3`, `shards 3, 4`.
 pub fn listed(what: &str, numbers: &[impl ToString]) -> String {
     let numbers: Vec<String> = numbers.iter().map(ToString::to_string).collect();
-    format!(
-        "{what}{} {}",
-        if numbers.len() == 1 { "" } else { "s" },
-        numbers.join(", ")
-    )
+    format!("{what}{} {}", if numbers.len() == 1 { "" } else { "s" }, numbers.join(", "))
 }

@@ -47,15 +47,9 @@ struct Http {
 
 /// The routes of the HTTP port. The fallback serves the console, which therefore has the same origin as its calls.
 pub(crate) fn routes(registry: &Registry<'_>, pages: OwnPages) -> Router {
-    let calls = registry
-        .public_services()
-        .into_axum_router()
-        .layer(GrpcWebLayer::new())
-        .reset_fallback();
-    let state = Http {
-        api: registry.api.clone(),
-        collectors: registry.collectors.clone().into(),
-    };
+    let calls =
+        registry.public_services().into_axum_router().layer(GrpcWebLayer::new()).reset_fallback();
+    let state = Http { api: registry.api.clone(), collectors: registry.collectors.clone().into() };
     let own = Router::new()
         .route("/health", get(|| async { ALIVE }))
         .route("/ready", get(cluster_ready))

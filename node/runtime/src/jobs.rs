@@ -191,11 +191,7 @@ impl Jobs {
 
     /// Starts a job.
     pub fn spawn(&mut self, job: Job) {
-        let earlier = self
-            .monitor
-            .states
-            .lock()
-            .insert(job.name, JobState::default());
+        let earlier = self.monitor.states.lock().insert(job.name, JobState::default());
         debug_assert!(earlier.is_none(), "two jobs are called {}", job.name);
         self.tasks.spawn(self.monitor.clone().supervise(job));
     }
@@ -214,20 +210,16 @@ mod tests {
     async fn restarts_back_off_until_the_job_has_run_for_a_while() {
         let (mut jobs, begin) = (Jobs::default(), Instant::now());
         let starts = Arc::new(Mutex::new(Vec::new()));
-        jobs.spawn(Job::restartable(
-            "flaky",
-            &starts,
-            move |starts| async move {
-                starts.lock().push(begin.elapsed().as_secs());
-                let attempt = starts.lock().len();
-                match attempt {
-                    9 => tokio::time::sleep(Duration::from_secs(100)).await,
-                    10 => std::future::pending().await,
-                    _ => {}
-                }
-                panic!("attempt {attempt}");
-            },
-        ));
+        jobs.spawn(Job::restartable("flaky", &starts, move |starts| async move {
+            starts.lock().push(begin.elapsed().as_secs());
+            let attempt = starts.lock().len();
+            match attempt {
+                9 => tokio::time::sleep(Duration::from_secs(100)).await,
+                10 => std::future::pending().await,
+                _ => {}
+            }
+            panic!("attempt {attempt}");
+        }));
 
         tokio::time::sleep(Duration::from_secs(300)).await;
         assert_eq!(*starts.lock(), [0, 1, 3, 7, 15, 31, 63, 123, 183, 284]);

@@ -100,9 +100,7 @@ impl Listeners {
         let open = |key: &str, files: &Option<ClientTls>| {
             let files = files.clone();
             let opened = files.map(|files| ServerKeys::open(files, peer_ca.clone()));
-            opened
-                .transpose()
-                .map_err(|why| NodeError::Usage(format!("listen.{key}: {why}")))
+            opened.transpose().map_err(|why| NodeError::Usage(format!("listen.{key}: {why}")))
         };
         let keys = open("tls", &listen.tls)?;
         let public_keys = open("public_tls", &listen.public_tls)?;
@@ -200,17 +198,10 @@ impl Ports {
             })?;
             public = Some(Port::new(listener, security, Connections::for_http(true))?);
         }
-        Ok(Ports {
-            grpc,
-            http,
-            public,
-            peer,
-        })
+        Ok(Ports { grpc, http, public, peer })
     }
 }
 
 async fn bind(address: SocketAddr, what: &'static str) -> Result<TcpListener, NodeError> {
-    TcpListener::bind(address)
-        .await
-        .map_err(|why| NodeError::Listen { address, what, why })
+    TcpListener::bind(address).await.map_err(|why| NodeError::Listen { address, what, why })
 }

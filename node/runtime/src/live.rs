@@ -27,9 +27,8 @@ pub async fn lagging(api: &ApiContext, position: u64, until: Instant) -> Vec<v1:
         return Vec::new();
     }
     let mut version = api.topology.version();
-    let mut lagging: BTreeMap<u16, String> = (0..api.shards.count())
-        .map(|shard| (shard, String::new()))
-        .collect();
+    let mut lagging: BTreeMap<u16, String> =
+        (0..api.shards.count()).map(|shard| (shard, String::new())).collect();
     loop {
         version.borrow_and_update();
         let round = until.min(Instant::now() + ROUND);
@@ -52,10 +51,7 @@ pub async fn lagging(api: &ApiContext, position: u64, until: Instant) -> Vec<v1:
         let pause = until.min(Instant::now() + AGAIN);
         drop(tokio::time::timeout_at(pause, version.changed()).await);
     }
-    let left = lagging.into_iter().map(|(shard, why)| v1::ShardLag {
-        shard: shard.into(),
-        why,
-    });
+    let left = lagging.into_iter().map(|(shard, why)| v1::ShardLag { shard: shard.into(), why });
     left.collect()
 }
 
@@ -85,10 +81,8 @@ async fn lags_of(
     let there = there
         .into_iter()
         .map(|(node, shards)| async move { ask(api, position, until, node, shards).await });
-    let (mut lags, of_others) = tokio::join!(
-        futures::future::join_all(here),
-        futures::future::join_all(there)
-    );
+    let (mut lags, of_others) =
+        tokio::join!(futures::future::join_all(here), futures::future::join_all(there));
     lags.extend(of_others.into_iter().flatten());
     lags
 }

@@ -95,12 +95,9 @@ impl ClusterContext {
     pub fn catalog_owner(&self) -> Option<NodeId> {
         match &*self.catalog.group().role().borrow() {
             Role::Owner { node, .. } => Some(*node),
-            Role::Follower {
-                leader: Some(leader),
-            } => self
-                .topology
-                .later_owner(self.catalog.group())
-                .or(Some(*leader)),
+            Role::Follower { leader: Some(leader) } => {
+                self.topology.later_owner(self.catalog.group()).or(Some(*leader))
+            }
             Role::Leading | Role::Follower { leader: None } | Role::Closed { .. } => {
                 self.topology.claimed(GroupId::CATALOG)
             }

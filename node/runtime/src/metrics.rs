@@ -67,10 +67,7 @@ impl Metrics {
             &["fate"],
         )?;
         let refused = IntCounterVec::new(
-            Opts::new(
-                "sojourn_refused_total",
-                "Inputs without a receipt, by cause",
-            ),
+            Opts::new("sojourn_refused_total", "Inputs without a receipt, by cause"),
             &["cause"],
         )?;
         registry.register(Box::new(receipts.clone()))?;
@@ -137,10 +134,9 @@ impl Metrics {
                 None => look_up("unknown").inc(),
             }
         }
-        for (series, fate, parts) in [
-            (&self.common.unmatched, "unmatched", unmatched),
-            (&self.common.ended, "ended", ended),
-        ] {
+        for (series, fate, parts) in
+            [(&self.common.unmatched, "unmatched", unmatched), (&self.common.ended, "ended", ended)]
+        {
             if parts > 0 {
                 series.get_or_init(|| look_up(fate)).inc_by(parts);
             }

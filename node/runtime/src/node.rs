@@ -116,10 +116,7 @@ impl Node {
             why = self.jobs.monitor().fatal() => return NodeError::Other(why),
             refusal = self.membership.search.introductions.refused() => return refusal,
         };
-        failure.map_or_else(
-            || NodeError::Other("the log writer stopped".into()),
-            NodeError::Failed,
-        )
+        failure.map_or_else(|| NodeError::Other("the log writer stopped".into()), NodeError::Failed)
     }
 
     /// The replicas that are open here.
@@ -202,13 +199,8 @@ impl Node {
         }
         self.stop.cancel();
         self.supervisor.stop(None);
-        let checkpoints: Vec<_> = self
-            .api
-            .shards
-            .all()
-            .iter()
-            .map(|s| s.group.checkpoint_now())
-            .collect();
+        let checkpoints: Vec<_> =
+            self.api.shards.all().iter().map(|s| s.group.checkpoint_now()).collect();
         // A group that is installing a snapshot on a full disk cannot checkpoint until it is closed, so limit the wait.
         let deadline = tokio::time::Instant::now() + LAST_CHECKPOINTS;
         for (name, flush) in &self.flushes {

@@ -35,10 +35,7 @@ pub fn read_if<T: PageToken>(
     if text.is_empty() {
         return Ok(None);
     }
-    T::decode(text)
-        .filter(belongs)
-        .map(Some)
-        .ok_or_else(invalid)
+    T::decode(text).filter(belongs).map(Some).ok_or_else(invalid)
 }
 
 /// The error for a token that cannot be used.
@@ -130,9 +127,7 @@ impl<M: prost::Message + Default> PageToken for Protobuf<M> {
     }
 
     fn decode(text: &str) -> Option<Self> {
-        M::decode(Base64::decode(text)?.0.as_slice())
-            .ok()
-            .map(Protobuf)
+        M::decode(Base64::decode(text)?.0.as_slice()).ok().map(Protobuf)
     }
 }
 
@@ -261,11 +256,7 @@ mod tests {
 
     #[test]
     fn only_the_last_field_may_contain_the_separator() {
-        let token = |after| Text {
-            filter: Hex(0xab),
-            after,
-            name: "a.b".into(),
-        };
+        let token = |after| Text { filter: Hex(0xab), after, name: "a.b".into() };
         assert_text(token(Some(Hex(0xc))), "00000000000000ab.c.a.b");
         assert_text(token(None), "00000000000000ab..a.b");
         for text in ["ab", "ab.c", "xy.c.a", "ab.x.a", ".c.a", "\u{1f600}"] {

@@ -15,9 +15,7 @@ use sojourn_proto::cluster::nodes_server::NodesServer;
 pub fn register(registry: &mut Registry<'_>) {
     let api = registry.api.clone();
     let node = &api.membership;
-    let nodes = NodesServer::new(PeerApi {
-        membership: node.clone(),
-    });
+    let nodes = NodesServer::new(PeerApi { membership: node.clone() });
     registry
         .peer_services
         .add_service(router::peer::service(&api))

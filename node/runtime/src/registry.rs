@@ -29,10 +29,7 @@ pub enum Audience {
 }
 
 /// The name of some data, and how to write it when the node stops.
-pub(crate) type Flush = (
-    &'static str,
-    Box<dyn Fn() -> BoxFuture<'static, ()> + Send + Sync>,
-);
+pub(crate) type Flush = (&'static str, Box<dyn Fn() -> BoxFuture<'static, ()> + Send + Sync>);
 
 /// Everything that the features of a node provide.
 pub struct Registry<'a> {

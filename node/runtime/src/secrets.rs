@@ -61,11 +61,7 @@ pub fn authorize(
         }
     }
     let access = api.catalog.access();
-    if (call
-        .caller
-        .require(&access, Permission::ClusterAccess, EVERYWHERE))
-    .is_ok()
-    {
+    if (call.caller.require(&access, Permission::ClusterAccess, EVERYWHERE)).is_ok() {
         return Ok(());
     }
     let named = match env {

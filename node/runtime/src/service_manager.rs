@@ -9,10 +9,7 @@ pub fn ready(status: &str) {
 
 /// Reports that the node has begun to stop.
 pub fn stopping() {
-    notify(&[
-        NotifyState::Stopping,
-        NotifyState::Status("Handing over shards"),
-    ]);
+    notify(&[NotifyState::Stopping, NotifyState::Status("Handing over shards")]);
 }
 
 fn notify(states: &[NotifyState<'_>]) {

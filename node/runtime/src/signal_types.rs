@@ -133,16 +133,9 @@ impl SignalTypes {
         const NAMED: usize = 3;
         let mut found = self.store.lock().discarded(space);
         found.retain(|(kind, at)| counts(kind, Time(*at)));
-        let last = found
-            .iter()
-            .map(|(_, at)| Time(at - at % 1_000_000))
-            .max()?;
+        let last = found.iter().map(|(_, at)| Time(at - at % 1_000_000)).max()?;
         let names = Vec::from_iter(found.iter().take(NAMED).map(|(kind, _)| kind.as_str()));
-        let more = if found.len() > NAMED {
-            " and others"
-        } else {
-            ""
-        };
+        let more = if found.len() > NAMED { " and others" } else { "" };
         let message = format!(
             "the result may be incomplete: some signals from unknown customers ({}{more}) were discarded, most recently at \
              {last}",
@@ -162,9 +155,7 @@ impl SignalTypes {
         };
         let customer = Fields {
             texts: texts(&listed.attributes),
-            paths: paths(listed.identifiers)
-                .chain(paths(listed.attributes))
-                .collect(),
+            paths: paths(listed.identifiers).chain(paths(listed.attributes)).collect(),
             incomplete: listed.types.iter().any(|seen| {
                 seen.incomplete && seen.attributes.len() >= crate::limits::CATALOGUE_FIELDS
             }),
@@ -177,11 +168,7 @@ impl SignalTypes {
             };
             (seen.r#type, fields)
         });
-        Seen {
-            types: types.collect(),
-            customer,
-            incomplete: listed.incomplete,
-        }
+        Seen { types: types.collect(), customer, incomplete: listed.incomplete }
     }
 
     /// Drops a workspace's example values and live feed up to a time, because any of them may be an erased customer's.

@@ -45,14 +45,9 @@ pub fn prepare(
 
 /// Sends a signal on the node's own behalf, and returns whether it has a receipt.
 pub async fn send_own(api: &ApiContext, workspace: &str, signal: v1::Signal) -> bool {
-    let request = v1::SendBatchRequest {
-        workspace: workspace.to_owned(),
-        signals: vec![signal],
-    };
+    let request = v1::SendBatchRequest { workspace: workspace.to_owned(), signals: vec![signal] };
     let response = send_batch(api, CallContext::internal(), request).await;
-    let result = response
-        .ok()
-        .and_then(|mut sent| sent.results.pop()?.result);
+    let result = response.ok().and_then(|mut sent| sent.results.pop()?.result);
     matches!(result, Some(v1::item_result::Result::Receipt(_)))
 }
 
@@ -120,10 +115,7 @@ async fn submit_batch(
         self::count(&api.metrics, &call, &reply);
         item_of(reply)
     };
-    let results = results
-        .into_iter()
-        .map(|r| r.unwrap_or_else(late))
-        .collect();
+    let results = results.into_iter().map(|r| r.unwrap_or_else(late)).collect();
     Ok(v1::SendBatchResponse { results })
 }
 
@@ -145,9 +137,7 @@ pub fn admit_one(
 
 /// The result of a rejected signal in a batch or stream.
 pub fn refused(status: &Status) -> v1::ItemResult {
-    v1::ItemResult {
-        result: Some(v1::item_result::Result::Error(item_error(status))),
-    }
+    v1::ItemResult { result: Some(v1::item_result::Result::Error(item_error(status))) }
 }
 
 /// Counts a reply and the time since its call began, on the node that received its signal.
@@ -193,24 +183,14 @@ pub async fn submit_in_turn(
         for waiting in &mut freed {
             waiting.as_mut().enable();
         }
-        let Undelivered {
-            customer,
-            input,
-            responder,
-            ..
-        } = undelivered;
+        let Undelivered { customer, input, responder, .. } = undelivered;
         submitted = api.submit(customer, input, responder, call);
         let Err(still) = submitted else { return };
         let any = futures::future::select_all(freed);
         if tokio::time::timeout_at(call.until, any).await.is_err() {
             return still.responder.give(still.reply);
         }
-        let Undelivered {
-            customer,
-            input,
-            responder,
-            ..
-        } = still;
+        let Undelivered { customer, input, responder, .. } = still;
         submitted = api.submit(customer, input, responder, call);
     }
 }

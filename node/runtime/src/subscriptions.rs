@@ -42,9 +42,6 @@ impl Subscriptions {
     /// The subscriptions of an address, in all workspaces.
     pub fn of(&self, state: &CatalogState, address: &str) -> Vec<Subscription> {
         let finders = self.0.read();
-        finders
-            .iter()
-            .flat_map(|find| find(state, address))
-            .collect()
+        finders.iter().flat_map(|find| find(state, address)).collect()
     }
 }

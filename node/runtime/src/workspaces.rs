@@ -22,9 +22,7 @@ use tonic::{Code, Status};
 /// Every workspace that the catalog names or that has received signals, including deleted ones.
 pub fn names(api: &ApiContext, state: &CatalogState) -> BTreeSet<String> {
     let defined = state.workspace_names().into_iter().map(str::to_owned);
-    defined
-        .chain(api.shards.signal_types.workspaces())
-        .collect()
+    defined.chain(api.shards.signal_types.workspaces()).collect()
 }
 
 /// Whether a workspace has been created, explicitly or by using its name.
@@ -176,11 +174,7 @@ pub(crate) fn check_people_quota(
         let allowed = limit.max(usage::people(&state.access, workspace));
         if usage::people(&after, workspace) > allowed {
             let text = over_quota(workspace, limit, "people");
-            return Err(errors::with_reason(
-                Code::FailedPrecondition,
-                "refused",
-                text,
-            ));
+            return Err(errors::with_reason(Code::FailedPrecondition, "refused", text));
         }
     }
     Ok(())

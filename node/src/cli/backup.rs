@@ -132,11 +132,7 @@ pub async fn backup(args: BackupArgs, global: &GlobalOpts) -> ServerExit {
                 now(&open(true)?, global, full, retention).await
             }
             BackupCommand::List => list(&open(false)?).await,
-            BackupCommand::Check {
-                id,
-                cluster,
-                restore,
-            } => {
+            BackupCommand::Check { id, cluster, restore } => {
                 let archive = open(false)?;
                 Box::pin(check(&archive, id.as_deref(), cluster.as_deref(), restore)).await
             }
@@ -153,11 +149,7 @@ pub async fn backup(args: BackupArgs, global: &GlobalOpts) -> ServerExit {
 
 /// Runs `restore`.
 pub async fn restore(args: RestoreArgs, json: bool) -> ServerExit {
-    let access = if args.no_access {
-        Access::Drop
-    } else {
-        Access::Keep
-    };
+    let access = if args.no_access { Access::Drop } else { Access::Keep };
     let restored = match &args.from[..] {
         [place] if !salvage::is_data_directory(&local_path(place)) => {
             Box::pin(restore_backup(place, &args, access)).await
@@ -217,9 +209,8 @@ async fn restore_backup(
         let restored = backups::restore::restore(&archive, &manifest, &args.data, access);
         Box::pin(restored).await
     };
-    let advice = previous.map_or_else(String::new, |id| {
-        format!("; try the previous backup: --at {id}")
-    });
+    let advice =
+        previous.map_or_else(String::new, |id| format!("; try the previous backup: --at {id}"));
     Box::pin(restored).await.map_err(|error| match error {
         BackupError::Damaged(why) => {
             BackupError::Damaged(format!("{why}; nothing was restored{advice}"))
@@ -255,17 +246,12 @@ fn keygen(file: &Path) -> Report {
          without it",
         file.display()
     );
-    Ok((
-        text,
-        json!({ "file": file.display().to_string(), "public_key": key }),
-    ))
+    Ok((text, json!({ "file": file.display().to_string(), "public_key": key })))
 }
 
 async fn now(archive: &Archive, global: &GlobalOpts, full: bool, retention: Retention) -> Report {
-    let client = Client::builder(global.server.join(","))
-        .deadline(global.deadline)
-        .connect()
-        .await?;
+    let client =
+        Client::builder(global.server.join(",")).deadline(global.deadline).connect().await?;
     let made = Box::pin(backups::make::make(&client, archive, full, retention)).await?;
     for warning in &made.warnings {
         eprintln!("warning: {warning}");
@@ -334,17 +320,9 @@ async fn list(archive: &Archive) -> Report {
 }
 
 async fn delete(archive: &Archive, deletion: &Deletion, is_confirmed: bool) -> Report {
-    let Deletion {
-        cluster,
-        chosen,
-        kept,
-        active_at,
-    } = deletion;
+    let Deletion { cluster, chosen, kept, active_at } = deletion;
     let ids = Vec::from_iter(chosen.iter().map(|backup| backup.id.as_str()));
-    let own = kept
-        .iter()
-        .filter(|backup| backup.cluster == *cluster)
-        .count();
+    let own = kept.iter().filter(|backup| backup.cluster == *cluster).count();
     let value = json!({ "cluster": cluster, "deleted": ids, "kept": own });
     if ids.is_empty() {
         return Ok((
@@ -421,9 +399,7 @@ fn report_consent(until: i64, gaps: &[String]) -> Option<String> {
         ..Default::default()
     };
     let report = sojourn_cli::restored_consent(&restore, sojourn_engine::clock::wall().0);
-    report
-        .inspect_err(|warning| eprintln!("warning: {warning}"))
-        .ok()
+    report.inspect_err(|warning| eprintln!("warning: {warning}")).ok()
 }
 
 fn summary(manifest: &Manifest) -> Value {
@@ -440,32 +416,17 @@ fn summary(manifest: &Manifest) -> Value {
 }
 
 fn restored_text(restored: &Restored, dir: &Path) -> String {
-    let Restored {
-        source, at, shards, ..
-    } = restored;
+    let Restored { source, at, shards, .. } = restored;
     let customers: u64 = shards.iter().map(|shard| shard.customers).sum();
-    let consent = report_consent(
-        restored.consent_until.as_microsecond(),
-        &restored.consent_gaps,
-    );
+    let consent = report_consent(restored.consent_until.as_microsecond(), &restored.consent_gaps);
     let set_back = |definition| format!("set back: {}\n", sojourn_cli::changed_text(definition));
     let notes: String = restored
         .lacks
         .iter()
         .map(|lack| format!("it lacks {lack}\n"))
-        .chain(
-            restored
-                .carried
-                .iter()
-                .map(|line| format!("kept: {line}\n")),
-        )
+        .chain(restored.carried.iter().map(|line| format!("kept: {line}\n")))
         .chain(restored.changed.iter().map(set_back))
-        .chain(
-            restored
-                .lost
-                .iter()
-                .map(|line| format!("possibly lost: {line}\n")),
-        )
+        .chain(restored.lost.iter().map(|line| format!("possibly lost: {line}\n")))
         .chain(consent.map(|line| line + "\n"))
         .collect();
     let upgrade = match Feature::RestoreHold.is_available_at(restored.feature_level) {

@@ -130,11 +130,7 @@ async fn load(client: Client, customers: usize, has_relay: bool) -> Result<Optio
     if has_relay && contents == Contents::Sample {
         seed::suppress(&client, next_number).await?;
     }
-    Ok((contents != Contents::Other).then_some(Company {
-        client,
-        stories,
-        next_number,
-    }))
+    Ok((contents != Contents::Other).then_some(Company { client, stories, next_number }))
 }
 
 /// Prints a line for each journey, and returns the total number of entries.
@@ -154,12 +150,7 @@ async fn print_summary(client: &Client) -> Result<u64, Error> {
             Some(percent) => format!("{percent} % ({converted} of {entered})"),
             None => "-".to_owned(),
         };
-        row(
-            &journey.name,
-            &entered.to_string(),
-            &report.active.to_string(),
-            &rate,
-        );
+        row(&journey.name, &entered.to_string(), &report.active.to_string(), &rate);
         entries += entered;
     }
     Ok(entries)

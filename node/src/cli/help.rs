@@ -27,48 +27,32 @@ pub const EXAMPLES: &str = include_str!("examples.txt");
 /// The commands under each heading.
 pub fn groups(root: &Command) -> impl Iterator<Item = (&'static str, Vec<&Command>)> {
     GROUPS.into_iter().map(move |(heading, names)| {
-        (
-            heading,
-            names
-                .split(' ')
-                .filter_map(|name| root.find_subcommand(name))
-                .collect(),
-        )
+        (heading, names.split(' ').filter_map(|name| root.find_subcommand(name)).collect())
     })
 }
 
 /// The examples of a command, such as `sojourn journey publish`.
 pub(super) fn examples(path: &str) -> Vec<&'static str> {
     let is_own = |line: &&str| {
-        line.strip_prefix(path)
-            .is_some_and(|rest| rest.is_empty() || rest.starts_with(' '))
+        line.strip_prefix(path).is_some_and(|rest| rest.is_empty() || rest.starts_with(' '))
     };
     EXAMPLES.lines().filter(is_own).collect()
 }
 
 /// Adds the groups and examples to the help. clap itself can only list commands under one heading.
 pub fn extend(root: Command) -> Command {
-    let (header, literal) = (
-        *root.get_styles().get_header(),
-        *root.get_styles().get_literal(),
-    );
+    let (header, literal) = (*root.get_styles().get_header(), *root.get_styles().get_literal());
     let mut template = String::from("{about-with-newline}\n{usage-heading} {usage}\n");
     for (heading, commands) in groups(&root) {
         let _ = writeln!(template, "\n{header}{heading}:{header:#}");
         for command in commands {
-            let (name, about) = (
-                command.get_name(),
-                command.get_about().cloned().unwrap_or_default(),
-            );
+            let (name, about) =
+                (command.get_name(), command.get_about().cloned().unwrap_or_default());
             let _ = writeln!(template, "  {literal}{name:<11}{literal:#}  {about}");
         }
     }
-    let _ = write!(
-        template,
-        "\n{header}Global options:{header:#}\n{{options}}\n\n{FOOTER}"
-    );
-    root.help_template(template)
-        .mut_subcommands(|command| with_examples("sojourn", command))
+    let _ = write!(template, "\n{header}Global options:{header:#}\n{{options}}\n\n{FOOTER}");
+    root.help_template(template).mut_subcommands(|command| with_examples("sojourn", command))
 }
 
 fn with_examples(parent: &str, command: Command) -> Command {
@@ -78,7 +62,5 @@ fn with_examples(parent: &str, command: Command) -> Command {
         return command;
     }
     let text = format!("{header}Examples:{header:#}\n  {}", lines.join("\n  "));
-    command
-        .after_help(text)
-        .mut_subcommands(|inner| with_examples(&path, inner))
+    command.after_help(text).mut_subcommands(|inner| with_examples(&path, inner))
 }

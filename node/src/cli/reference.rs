@@ -35,10 +35,7 @@ const EXIT_CODES: &str = "\
 /// Returns the reference for `root` and its subcommands, in Markdown.
 pub fn markdown(mut root: Command) -> String {
     root.build();
-    let mut page = Page {
-        text: INTRODUCTION.to_owned(),
-        shared: Vec::new(),
-    };
+    let mut page = Page { text: INTRODUCTION.to_owned(), shared: Vec::new() };
     for (heading, commands) in help::groups(&root) {
         let _ = writeln!(page.text, "\n| {heading} | Description |\n| --- | --- |");
         for command in commands {

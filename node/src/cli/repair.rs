@@ -23,10 +23,7 @@ use std::path::{Path, PathBuf};
 
 /// Runs `repair`.
 pub async fn repair(args: RepairArgs, json: bool) -> ServerExit {
-    let flags = Flags {
-        data: args.data.clone(),
-        ..Flags::default()
-    };
+    let flags = Flags { data: args.data.clone(), ..Flags::default() };
     let config = match load(args.config.as_deref(), &flags) {
         Ok(config) => config,
         Err(exit) => return exit,
@@ -36,11 +33,7 @@ pub async fn repair(args: RepairArgs, json: bool) -> ServerExit {
         Ok(findings) => findings,
         Err(error) => {
             eprintln!("error: {error}");
-            return if error.is_data() {
-                ServerExit::Data
-            } else {
-                ServerExit::No
-            };
+            return if error.is_data() { ServerExit::Data } else { ServerExit::No };
         }
     };
 
@@ -127,11 +120,7 @@ fn repair_alone(dir: &Path, findings: &Findings) -> Result<Vec<String>, NodeErro
 
     if findings.log.damage.is_some() {
         let repaired = repair::apply(dir).map_err(NodeError::Open)?;
-        let kept: Vec<_> = repaired
-            .set_aside
-            .iter()
-            .map(|path| path.to_string_lossy())
-            .collect();
+        let kept: Vec<_> = repaired.set_aside.iter().map(|path| path.to_string_lossy()).collect();
         done.push(format!(
             "the log was truncated; the removed or changed data is kept in {}",
             kept.join(", ")
@@ -163,10 +152,7 @@ fn free_name(path: &Path) -> PathBuf {
     let name = path.file_name().unwrap_or_default().to_string_lossy();
     let named = |n: u32| path.with_file_name(format!("{name}.damaged-{n}"));
     // The range is unbounded, so a free name always exists.
-    (1..)
-        .map(named)
-        .find(|to| !to.exists())
-        .unwrap_or_else(|| named(0))
+    (1..).map(named).find(|to| !to.exists()).unwrap_or_else(|| named(0))
 }
 
 /// If damage has stopped a node with peers, leaves a note for `repair` and prints the command.
@@ -183,10 +169,7 @@ pub(super) fn advise_if_damaged(config: &Config, error: &NodeError) {
         return;
     }
 
-    let note = Note {
-        what: error.to_string(),
-        witness,
-    };
+    let note = Note { what: error.to_string(), witness };
     if let Err(error) = note.write(dir) {
         eprintln!("warning: cannot leave a note for `sojourn repair`: {error}");
     }

@@ -71,16 +71,9 @@ pub async fn serve(args: ServeArgs) -> ServerExit {
         Err(exit) => return exit,
     };
     // Scripts parse the next two lines, so the timestamp goes in this one.
-    tracing::info!(
-        node = node.id,
-        version = env!("CARGO_PKG_VERSION"),
-        "the node has started"
-    );
+    tracing::info!(node = node.id, version = env!("CARGO_PKG_VERSION"), "the node has started");
     eprintln!("{GRPC_LABEL}{}{HTTP_LABEL}{}", node.grpc, node.http);
-    eprintln!(
-        "node {} of cluster {}{PEER_LABEL}{}",
-        node.id, node.cluster, node.peer
-    );
+    eprintln!("node {} of cluster {}{PEER_LABEL}{}", node.id, node.cluster, node.peer);
     if let Some(public) = node.public {
         eprintln!("signal intake and email links on {public}");
     }
@@ -155,11 +148,7 @@ pub async fn dev(args: DevArgs) -> ServerExit {
     eprintln!(
         "data in {}{}",
         config.data.dir.display(),
-        if temporary.is_some() {
-            " (temporary)"
-        } else {
-            ""
-        }
+        if temporary.is_some() { " (temporary)" } else { "" }
     );
     let server = local.server();
     for file in &args.journeys {
@@ -173,11 +162,7 @@ pub async fn dev(args: DevArgs) -> ServerExit {
             return ServerExit::No;
         }
     }
-    let at = if server.ends_with(":7410") {
-        String::new()
-    } else {
-        format!(" --server {server}")
-    };
+    let at = if server.ends_with(":7410") { String::new() } else { format!(" --server {server}") };
     let sample = write_sample_journey();
     match &sample {
         Ok((_, file)) => suggest_next_steps(&format!("{}{at}", program()), file),
@@ -191,10 +176,8 @@ pub async fn dev(args: DevArgs) -> ServerExit {
 
 /// Writes the tutorial's journey to a temporary directory, because an installation does not include the examples.
 fn write_sample_journey() -> std::io::Result<(tempfile::TempDir, PathBuf)> {
-    const WELCOME: &str = include_str!(concat!(
-        env!("CARGO_MANIFEST_DIR"),
-        "/examples/welcome/journey.yaml"
-    ));
+    const WELCOME: &str =
+        include_str!(concat!(env!("CARGO_MANIFEST_DIR"), "/examples/welcome/journey.yaml"));
     let dir = tempfile::Builder::new().prefix("sojourn-").tempdir()?;
     let file = dir.path().join("welcome.yaml");
     std::fs::write(&file, WELCOME)?;
@@ -227,9 +210,7 @@ impl Local {
         stop: &StopSignal,
     ) -> Result<Local, ServerExit> {
         if nodes == 1 {
-            return start(config, stop)
-                .await
-                .map(|node| Local::One(Box::new(node)));
+            return start(config, stop).await.map(|node| Local::One(Box::new(node)));
         }
         let started = tokio::select! {
             started = Several::start(config, nodes) => started,
@@ -259,9 +240,7 @@ impl Local {
 
     /// The address of the web console, if this program has one.
     pub(super) fn console(&self) -> Option<String> {
-        sojourn_console::missing()
-            .is_none()
-            .then(|| format!("http://{}/", self.http()))
+        sojourn_console::missing().is_none().then(|| format!("http://{}/", self.http()))
     }
 
     pub(super) async fn stop(self) {
@@ -321,14 +300,8 @@ pub(super) fn temporary(
 async fn publish(server: &str, file: &Path) -> Result<(), String> {
     let text = sojourn_formats::read_text(file).map_err(|e| e.to_string())?;
     let client = client(server).await?;
-    let published = client
-        .publish(&text, "dev")
-        .await
-        .map_err(|e| e.to_string())?;
-    eprintln!(
-        "published {} version {}",
-        published.journey, published.version
-    );
+    let published = client.publish(&text, "dev").await.map_err(|e| e.to_string())?;
+    eprintln!("published {} version {}", published.journey, published.version);
     Ok(())
 }
 
@@ -402,9 +375,7 @@ async fn until_stopped(
 
 /// The name by which this program was invoked, for commands that the user runs from the same directory.
 pub(super) fn program() -> String {
-    std::env::args()
-        .next()
-        .unwrap_or_else(|| "sojourn".to_owned())
+    std::env::args().next().unwrap_or_else(|| "sojourn".to_owned())
 }
 
 /// Prints to stdout, ignoring a closed pipe.

@@ -99,10 +99,7 @@ fn spawn(config: &Config, number: u16, join: Option<&str>) -> Result<Process, St
         .args(["serve", "--inbox"])
         .arg("--data")
         .arg(folder(config, number))
-        .args([
-            "--listen",
-            &address(config.listen.grpc, number)?.to_string(),
-        ])
+        .args(["--listen", &address(config.listen.grpc, number)?.to_string()])
         .args(["--http", &address(config.listen.http, number)?.to_string()])
         .args(["--peer", &address(config.listen.peer, number)?.to_string()])
         .args(["--name", &format!("node-{number}")])
@@ -146,12 +143,7 @@ fn spawn(config: &Config, number: u16, join: Option<&str>) -> Result<Process, St
             }
         });
     }
-    Ok(Process {
-        number,
-        _alive: child.stdin.take(),
-        child,
-        addresses,
-    })
+    Ok(Process { number, _alive: child.stdin.take(), child, addresses })
 }
 
 impl Several {
@@ -199,11 +191,7 @@ impl Several {
             }
         }
         shared(&grpc, usize::from(count), until).await?;
-        Ok(Several {
-            processes,
-            grpc,
-            http,
-        })
+        Ok(Several { processes, grpc, http })
     }
 
     /// Waits for `stop`. A node that exits meanwhile is reported, and the others keep running.
@@ -240,10 +228,7 @@ impl Several {
                 // The process may already have exited.
                 let _ = rustix::process::kill_process(pid, rustix::process::Signal::TERM);
             }
-            if tokio::time::timeout(STOP_WITHIN, process.child.wait())
-                .await
-                .is_err()
-            {
+            if tokio::time::timeout(STOP_WITHIN, process.child.wait()).await.is_err() {
                 eprintln!("node-{} did not stop and is being killed", process.number);
                 let _ = process.child.kill().await;
             }
@@ -254,9 +239,7 @@ impl Several {
 /// Waits until a node has printed its addresses.
 async fn addresses_of(process: &mut Process, until: Instant) -> Result<Addresses, String> {
     let number = process.number;
-    let all = process
-        .addresses
-        .wait_for(|a| a.grpc.is_some() && a.peer.is_some());
+    let all = process.addresses.wait_for(|a| a.grpc.is_some() && a.peer.is_some());
     tokio::select! {
         printed = tokio::time::timeout_at(until, all) => match printed {
             Ok(Ok(printed)) => Ok(printed.clone()),
@@ -293,25 +276,16 @@ async fn shared(grpc: &str, count: usize, until: Instant) -> Result<(), String> 
 
 fn missing(status: &v1::ClusterStatus, count: usize) -> Option<String> {
     let there = status.nodes.iter().filter(|n| {
-        n.reachable
-            && n.info
-                .as_ref()
-                .is_some_and(|i| i.state() == v1::NodeState::Active)
+        n.reachable && n.info.as_ref().is_some_and(|i| i.state() == v1::NodeState::Active)
     });
     let there = there.count();
     if there < count {
         return Some(format!("{there} of {count} nodes are active"));
     }
     let voters = count.min(3);
-    let lacking = status
-        .shards
-        .iter()
-        .filter(|s| s.owner == 0 || s.voters.len() < voters)
-        .count();
+    let lacking = status.shards.iter().filter(|s| s.owner == 0 || s.voters.len() < voters).count();
     if lacking > 0 {
-        return Some(format!(
-            "{lacking} shards have fewer than {voters} replicas, or no owner"
-        ));
+        return Some(format!("{lacking} shards have fewer than {voters} replicas, or no owner"));
     }
     status
         .change

@@ -10,9 +10,7 @@ type Imports = BTreeMap<String, BTreeSet<String>>;
 fn names_after(root: &str, code: &str) -> Vec<String> {
     let word = |text: &str| -> String {
         let letters = text.trim_start().chars();
-        letters
-            .take_while(|c| c.is_alphanumeric() || *c == '_')
-            .collect()
+        letters.take_while(|c| c.is_alphanumeric() || *c == '_').collect()
     };
     let mut names = Vec::new();
     for path in code.split(root).skip(1) {
@@ -36,16 +34,8 @@ fn imports() -> Imports {
     let source = crate::root().join("client/cli/src");
     let mut imports = Imports::new();
     for file in crate::files(&source, &[".rs"]) {
-        let path = file
-            .strip_prefix(&source)
-            .expect("a file of the crate")
-            .with_extension("");
-        let module = path
-            .iter()
-            .next()
-            .expect("a name")
-            .to_string_lossy()
-            .into_owned();
+        let path = file.strip_prefix(&source).expect("a file of the crate").with_extension("");
+        let module = path.iter().next().expect("a name").to_string_lossy().into_owned();
         let text = std::fs::read_to_string(&file).expect("a source file");
         let code = text.split("mod tests {").next().unwrap_or_default();
         let roots = ["crate::".to_owned(), "super::".repeat(path.iter().count())];
@@ -77,10 +67,7 @@ fn no_modules_import_each_other() {
             break;
         }
     }
-    assert!(
-        left.is_empty(),
-        "move what these modules share into one below them: {left:#?}"
-    );
+    assert!(left.is_empty(), "move what these modules share into one below them: {left:#?}");
 }
 
 #[test]
@@ -100,9 +87,7 @@ fn the_output_helpers_import_no_command() {
         "value",
     ];
     for helper in helpers {
-        let mut modules = imports[helper]
-            .iter()
-            .filter(|name| imports.contains_key(*name));
+        let mut modules = imports[helper].iter().filter(|name| imports.contains_key(*name));
         let command = modules.find(|name| !helpers.contains(&name.as_str()));
         assert_eq!(command, None, "imported by `{helper}`");
     }
@@ -112,10 +97,7 @@ fn the_output_helpers_import_no_command() {
 fn every_command_is_in_one_group_of_the_help() {
     let root = CommandLine::command();
     let text = help::extend(root.clone()).render_help().to_string();
-    for command in root
-        .get_subcommands()
-        .filter(|command| !command.is_hide_set())
-    {
+    for command in root.get_subcommands().filter(|command| !command.is_hide_set()) {
         let name = command.get_name();
         assert_eq!(
             text.matches(&format!("\n  {name} ")).count(),

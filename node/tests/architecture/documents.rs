@@ -16,11 +16,8 @@ fn documents() -> Vec<(String, String)> {
     paths
         .into_iter()
         .map(|path| {
-            let name = path
-                .strip_prefix(&root)
-                .expect("it is under the root")
-                .display()
-                .to_string();
+            let name =
+                path.strip_prefix(&root).expect("it is under the root").display().to_string();
             let text = read(&name);
             (name, text)
         })
@@ -57,8 +54,7 @@ fn identifier(span: &str) -> Option<Vec<&str>> {
     let parts: Vec<&str> = span.trim_end_matches("()").split("::").collect();
     let word = |p: &&str| {
         p.starts_with(|c: char| c.is_ascii_alphabetic() || c == '_')
-            && p.chars()
-                .all(|c| c.is_ascii_alphanumeric() || c == '_' || c == '-')
+            && p.chars().all(|c| c.is_ascii_alphanumeric() || c == '_' || c == '-')
     };
     parts.iter().all(word).then_some(parts)
 }
@@ -115,11 +111,7 @@ fn variant(line: &str) -> Option<String> {
 
 #[test]
 fn what_the_architecture_names_is_there() {
-    let pages = [
-        "ARCHITECTURE.md",
-        "docs/develop/extending.md",
-        "docs/develop/invariants.md",
-    ];
+    let pages = ["ARCHITECTURE.md", "docs/develop/extending.md", "docs/develop/invariants.md"];
     let prose = prose(&pages.map(read).concat());
     let root = root();
     let defined = defined();
@@ -149,10 +141,7 @@ fn what_the_architecture_names_is_there() {
 
 #[test]
 fn what_is_not_there_is_found() {
-    assert_eq!(
-        identifier("decide::evolve()"),
-        Some(vec!["decide", "evolve"])
-    );
+    assert_eq!(identifier("decide::evolve()"), Some(vec!["decide", "evolve"]));
     assert_eq!(identifier("a + b"), None);
     assert!(is_path("journey/src/nowhere.rs") && !is_path("evolve"));
     let defined = defined();
@@ -264,10 +253,7 @@ fn a_line_is_split_as_a_shell_does() {
     let expected = ["sojourn", "signal", "send", "a.b", "--data", r#"{"x": 1}"#];
     assert_eq!(command(line).expect("a command"), expected);
     let run = "cargo run --release --bin sojourn -- demo --once";
-    assert_eq!(
-        command(run).expect("a command"),
-        ["sojourn", "demo", "--once"]
-    );
+    assert_eq!(command(run).expect("a command"), ["sojourn", "demo", "--once"]);
     assert_eq!(command("cargo test --workspace"), None);
     assert!(CommandLine::try_parse_from(["sojourn", "signal", "sned"]).is_err());
 }
@@ -306,11 +292,7 @@ fn the_rust_sdk_example_is_a_doc_test() {
         .map(|l| l.trim().to_owned())
         .collect();
     let programs = blocks(&read("docs/reference/rust-sdk.md"), "rust");
-    assert_eq!(
-        programs.len(),
-        1,
-        "one program in docs/reference/rust-sdk.md"
-    );
+    assert_eq!(programs.len(), 1, "one program in docs/reference/rust-sdk.md");
     let strange: Vec<&str> = programs[0]
         .text
         .lines()
@@ -323,34 +305,20 @@ fn the_rust_sdk_example_is_a_doc_test() {
 /// The words after `mark` in a text, up to the first character that does not belong to a name.
 fn names_after<'a>(text: &'a str, mark: &str) -> BTreeSet<&'a str> {
     let ends = |c: char| !(c.is_ascii_lowercase() || c.is_ascii_digit() || c == '_');
-    text.split(mark)
-        .skip(1)
-        .map(|rest| rest.split(ends).next().unwrap_or_default())
-        .collect()
+    text.split(mark).skip(1).map(|rest| rest.split(ends).next().unwrap_or_default()).collect()
 }
 
 #[test]
 fn every_alert_rule_is_documented_and_tested() {
-    let (guide, tests) = (
-        read("docs/production/monitor.md"),
-        read("packaging/prometheus/rules.test.yml"),
-    );
+    let (guide, tests) =
+        (read("docs/production/monitor.md"), read("packaging/prometheus/rules.test.yml"));
     let rules = read("packaging/prometheus/rules.yml");
-    let alerts = Vec::from_iter(
-        rules
-            .lines()
-            .filter_map(|line| line.trim().strip_prefix("- alert: ")),
-    );
+    let alerts =
+        Vec::from_iter(rules.lines().filter_map(|line| line.trim().strip_prefix("- alert: ")));
     assert!(!alerts.is_empty());
     for alert in alerts {
-        assert!(
-            guide.contains(&format!("`{alert}`")),
-            "monitor.md lacks {alert}"
-        );
-        assert!(
-            tests.contains(&format!("\"{alert}\"")),
-            "no test fires {alert}"
-        );
+        assert!(guide.contains(&format!("`{alert}`")), "monitor.md lacks {alert}");
+        assert!(tests.contains(&format!("\"{alert}\"")), "no test fires {alert}");
     }
 }
 
@@ -378,9 +346,7 @@ fn the_guide_the_dashboard_and_the_rules_name_real_metrics() {
             "{page} uses a deprecated family of metrics or its labels"
         );
         for metric in metrics {
-            let name = metric
-                .trim_end_matches("_bucket")
-                .replace("_seconds_count", "_seconds");
+            let name = metric.trim_end_matches("_bucket").replace("_seconds_count", "_seconds");
             assert!(
                 sources.contains(&format!("\"sojourn_{name}\"")),
                 "{page} names the metric sojourn_{metric}, which there is not"

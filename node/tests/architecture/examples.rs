@@ -44,11 +44,7 @@ fn every_example_lints_without_a_warning() {
             .and_then(|n| n.to_str())
             .expect("an example has a folder");
         let checked = compile(&text(&path), folder);
-        assert!(
-            checked.warnings.is_empty(),
-            "{folder}: {:?}",
-            checked.warnings
-        );
+        assert!(checked.warnings.is_empty(), "{folder}: {:?}", checked.warnings);
     }
 }
 
@@ -75,10 +71,7 @@ fn the_journeys_of_the_language_page_compile_and_pass() {
     let counts = pages.map(check_page);
     let journeys: usize = counts.iter().map(|count| count.0).sum();
     let tests: usize = counts.iter().map(|count| count.1).sum();
-    assert!(
-        journeys >= 4 && tests >= 2,
-        "{journeys} journeys, {tests} test files"
-    );
+    assert!(journeys >= 4 && tests >= 2, "{journeys} journeys, {tests} test files");
     for page in ["docs/journeys/reminders.md", "docs/journeys/tasks.md"] {
         assert_eq!(check_page(page), (1, 1), "{page}");
     }
@@ -129,10 +122,7 @@ pub fn blocks(page: &str, language: &str) -> Vec<Block> {
                 Some((true, block)) => blocks.push(block),
                 Some((false, _)) => {}
                 None => {
-                    let block = Block {
-                        line: number + 2,
-                        text: String::new(),
-                    };
+                    let block = Block { line: number + 2, text: String::new() };
                     open = Some((fence.trim() == language, block));
                 }
             }

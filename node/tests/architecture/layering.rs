@@ -171,11 +171,9 @@ fn arrows_only_go_down() {
         known, expected,
         "the crates of the workspace; say in ALLOWED what a new one may know"
     );
-    let arrows = packages.values().flat_map(|p| {
-        p.dependencies
-            .iter()
-            .map(|d| (p.name.as_str(), d.name.as_str()))
-    });
+    let arrows = packages
+        .values()
+        .flat_map(|p| p.dependencies.iter().map(|d| (p.name.as_str(), d.name.as_str())));
     let wrong = wrong(arrows);
     assert!(wrong.is_empty(), "arrows that do not go down: {wrong:?}");
 }
@@ -218,10 +216,7 @@ fn the_rules_cannot_touch_the_world() {
         .map(|d| d.name.as_str())
         .collect();
     let strange: Vec<&&str> = used.iter().filter(|d| !PURE.contains(d)).collect();
-    assert!(
-        strange.is_empty(),
-        "`journey` is pure, and these are not known to be: {strange:?}"
-    );
+    assert!(strange.is_empty(), "`journey` is pure, and these are not known to be: {strange:?}");
     // The dependency list cannot restrict `std`, so a lint forbids clocks, files, threads and the environment.
     let lint = crate::read("journey/clippy.toml");
     for banned in [
@@ -244,18 +239,13 @@ fn the_rules_cannot_touch_the_world() {
 #[test]
 fn the_node_reads_the_wall_clock_in_one_place() {
     let root = root();
-    let both = [
-        crate::files(&root.join("engine/src"), &[".rs"]),
-        server_sources(),
-    ];
+    let both = [crate::files(&root.join("engine/src"), &[".rs"]), server_sources()];
     let readers: Vec<String> = both
         .into_iter()
         .flatten()
         .filter(|path| {
             let text = std::fs::read_to_string(path).expect("a source file");
-            ["SystemTime::now", "Timestamp::now", "Zoned::now"]
-                .iter()
-                .any(|now| text.contains(now))
+            ["SystemTime::now", "Timestamp::now", "Zoned::now"].iter().any(|now| text.contains(now))
         })
         .map(|path| {
             let name = path.strip_prefix(&root).expect("it is under the root");

@@ -34,11 +34,7 @@ fn every_package_has_access_control_and_the_default_ports() {
         let config = config(package);
         assert!(config.access.enabled, "{package}");
         assert!(!config.cluster.bootstrap, "{package}");
-        assert_eq!(
-            config.backup.credentials,
-            BucketCredentials::Keys,
-            "{package}"
-        );
+        assert_eq!(config.backup.credentials, BucketCredentials::Keys, "{package}");
         assert_eq!(ports(&config), ports(&Config::default()), "{package}");
         // The image cannot know its certificates, so it refuses to start without settings.
         let starts = rules::obstacles(&config).is_empty();
@@ -62,10 +58,7 @@ fn the_unit_waits_for_a_clean_stop_and_does_not_restart_in_vain() {
     assert!(Duration::from_secs(timeout) > longest_stop(&config));
     let permanent = format!("{} {}", ServerExit::Usage as u8, ServerExit::Data as u8);
     assert_eq!(setting("RestartPreventExitStatus"), permanent);
-    let if_removed = format!(
-        "SOJOURN_CLUSTER__REMOVED_EXIT_CODE={}",
-        ServerExit::Data as u8
-    );
+    let if_removed = format!("SOJOURN_CLUSTER__REMOVED_EXIT_CODE={}", ServerExit::Data as u8);
     assert_eq!(setting("Environment"), if_removed);
     let state = format!("/var/lib/{}", setting("StateDirectory"));
     assert_eq!(config.data.dir.to_str(), Some(state.as_str()));
@@ -83,62 +76,34 @@ fn the_stateful_set_matches_its_configuration() {
 
     let [grpc, http, peer] = ports(&config);
     let public = config.listen.public.expect("a public port").port();
-    let named = [
-        ("grpc", grpc),
-        ("http", http),
-        ("peer", peer),
-        ("public", public),
-    ];
+    let named = [("grpc", grpc), ("http", http), ("peer", peer), ("public", public)];
     let expected = named.map(|(name, port)| json!({ "name": name, "containerPort": port }));
     assert_eq!(container["ports"], json!(expected));
     let probe = |path| json!({ "path": path, "port": "http", "scheme": "HTTPS" });
     assert_eq!(container["livenessProbe"]["httpGet"], probe("/health"));
     assert_eq!(container["readinessProbe"]["httpGet"], probe("/ready/node"));
-    assert_eq!(
-        container["volumeMounts"][0]["mountPath"],
-        json!(config.data.dir)
-    );
+    assert_eq!(container["volumeMounts"][0]["mountPath"], json!(config.data.dir));
     let user = format!("\nUSER {}:", pod["securityContext"]["runAsUser"]);
     assert!(read("packaging/image/Containerfile").contains(&user));
 
     // A default limit would kill the pods of a larger cluster when it upgrades.
     assert!(container["resources"]["limits"].is_null());
     let mounts = container["volumeMounts"].as_array().expect("a list");
-    let keys = mounts
-        .iter()
-        .find(|mount| mount["name"] == "keys")
-        .expect("a mount for the keys");
-    let setting = format!(
-        "key_file = \"{}/",
-        keys["mountPath"].as_str().expect("a path")
-    );
-    assert_eq!(
-        read("packaging/kubernetes/sojourn.toml")
-            .matches(&setting)
-            .count(),
-        2
-    );
+    let keys = mounts.iter().find(|mount| mount["name"] == "keys").expect("a mount for the keys");
+    let setting = format!("key_file = \"{}/", keys["mountPath"].as_str().expect("a path"));
+    assert_eq!(read("packaging/kubernetes/sojourn.toml").matches(&setting).count(), 2);
 
     let monitor = &manifests("pod-monitor")[0]["spec"];
     assert_eq!(monitor["selector"], set["selector"]);
     assert_eq!(monitor["podMetricsEndpoints"][0]["port"], "http");
-    assert_eq!(
-        pod["topologySpreadConstraints"][0]["labelSelector"],
-        set["selector"]
-    );
-    assert_eq!(
-        pod["serviceAccountName"],
-        manifests("service-account")[0]["metadata"]["name"]
-    );
+    assert_eq!(pod["topologySpreadConstraints"][0]["labelSelector"], set["selector"]);
+    assert_eq!(pod["serviceAccountName"], manifests("service-account")[0]["metadata"]["name"]);
 
     let headless = &manifests("services")[0];
     assert_eq!(headless["metadata"]["name"], set["serviceName"]);
     assert_eq!(headless["spec"]["publishNotReadyAddresses"], true);
     let kustomization = &manifests("kustomization")[0];
-    assert_eq!(
-        kustomization["images"][0]["newTag"],
-        env!("CARGO_PKG_VERSION")
-    );
+    assert_eq!(kustomization["images"][0]["newTag"], env!("CARGO_PKG_VERSION"));
     let service = set["serviceName"].as_str().expect("a name");
     let namespace = kustomization["namespace"].as_str().expect("a name");
     let replicas = 0..set["replicas"].as_u64().expect("a number");

@@ -12,21 +12,14 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 /// The commit or version of each release, and the number of RPCs that it serves.
-const RELEASES: [(&str, usize); 5] = [
-    ("b8c0607", 35),
-    ("57cc7a0", 83),
-    ("586e3ea5", 198),
-    ("0.3.0", 279),
-    ("0.4.0", 300),
-];
+const RELEASES: [(&str, usize); 5] =
+    [("b8c0607", 35), ("57cc7a0", 83), ("586e3ea5", 198), ("0.3.0", 279), ("0.4.0", 300)];
 
 #[path = "released/586e3ea5/node.rs"]
 mod node_modules;
 
 fn released(release: &str, file: &str) -> String {
-    read(&format!(
-        "node/tests/architecture/released/{release}/{file}"
-    ))
+    read(&format!("node/tests/architecture/released/{release}/{file}"))
 }
 
 fn message(lines: &mut BTreeSet<String>, within: &str, message: &DescriptorProto) {
@@ -98,10 +91,7 @@ fn the_released_api_is_still_there() {
     for (release, rpcs) in RELEASES {
         let then = released(release, "api.txt");
         let gone: Vec<&str> = then.lines().filter(|line| !now.contains(*line)).collect();
-        assert!(
-            gone.is_empty(),
-            "changed or gone since {release}: {gone:#?}"
-        );
+        assert!(gone.is_empty(), "changed or gone since {release}: {gone:#?}");
         let recorded = then.lines().filter(|line| line.starts_with("rpc "));
         assert_eq!(recorded.count(), rpcs, "{release}");
     }
@@ -113,9 +103,7 @@ fn the_released_commands_and_flags_are_still_there() {
     // so that global flags are known to every command
     root.build();
     let mut gone = Vec::new();
-    let then = RELEASES
-        .map(|(release, _)| released(release, "commands.txt"))
-        .concat();
+    let then = RELEASES.map(|(release, _)| released(release, "commands.txt")).concat();
     for line in then.lines() {
         let (flags, words): (Vec<&str>, Vec<&str>) =
             line.split(' ').partition(|word| word.starts_with("--"));
@@ -163,11 +151,7 @@ fn this_version_can_be_recorded() {
     let mut lines = BTreeSet::new();
     commands(&mut lines, "", &root);
     let erase = "sojourn customer erase --";
-    assert!(
-        lines
-            .iter()
-            .any(|l| l.starts_with(erase) && l.contains(" --yes"))
-    );
+    assert!(lines.iter().any(|l| l.starts_with(erase) && l.contains(" --yes")));
     if let Ok(name) = std::env::var("SOJOURN_KEEP") {
         let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/architecture/released");
         std::fs::create_dir_all(folder.join(&name)).expect("a folder");

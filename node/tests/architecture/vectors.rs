@@ -31,10 +31,6 @@ fn the_hash_of_a_customer_is_that_of_the_vectors() {
         assert_eq!(format!("{hash:016x}"), vector.hash, "the hash of {key}");
         // Also hash the raw bytes, since the lengths and their order are part of the format.
         let bytes = hex::decode(&vector.bytes).expect("hex");
-        assert_eq!(
-            xxhash_rust::xxh3::xxh3_64(&bytes),
-            hash,
-            "the bytes of {key}"
-        );
+        assert_eq!(xxhash_rust::xxh3::xxh3_64(&bytes), hash, "the bytes of {key}");
     }
 }

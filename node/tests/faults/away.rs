@@ -32,9 +32,7 @@ fn who(name: &str) -> Identifier {
 }
 
 async fn send(client: &Client, kind: &str, name: &str, id: &str) -> (&'static str, bool) {
-    let signal = Signal::with_id(kind, id)
-        .source("till")
-        .customer("id", name);
+    let signal = Signal::with_id(kind, id).source("till").customer("id", name);
     match client.send(signal).await.expect("it is answered") {
         Outcome::Done(receipt) => (receipt.first_word(), receipt.duplicate),
         other => panic!("{name} {kind}: {other:?}"),
@@ -46,18 +44,13 @@ impl Server {
         let metrics = self.http("/metrics").await;
         let name = format!("sojourn_node{{what=\"{what}\"}} ");
         let line = metrics.lines().find_map(|line| line.strip_prefix(&name));
-        line.and_then(|n| n.parse().ok())
-            .unwrap_or_else(|| panic!("no {what}: {metrics}"))
+        line.and_then(|n| n.parse().ok()).unwrap_or_else(|| panic!("no {what}: {metrics}"))
     }
 
     async fn has_away(&self, count: u64) {
         let until = Instant::now() + PATIENCE;
         while self.metric("customers_away").await != count {
-            assert!(
-                Instant::now() < until,
-                "{} are away",
-                self.metric("customers_away").await
-            );
+            assert!(Instant::now() < until, "{} are away", self.metric("customers_away").await);
             tokio::time::sleep(std::time::Duration::from_millis(50)).await;
         }
     }
@@ -72,54 +65,30 @@ async fn asked(client: &Client) -> Vec<String> {
             journey: "visits".to_owned(),
             instance: None,
         };
-        let e = client
-            .get(&latest, Read::default())
-            .await
-            .expect("it is found");
+        let e = client.get(&latest, Read::default()).await.expect("it is found");
         let e = e.execution.expect("it is shown");
         let by_id = client
             .get(&ExecutionRef::Id(e.id.clone()), Read::default())
             .await
             .expect("it is found");
         assert_eq!(by_id.execution.as_ref(), Some(&e));
-        let why = client
-            .why(&latest, Read::default())
-            .await
-            .expect("it says why");
+        let why = client.why(&latest, Read::default()).await.expect("it says why");
         let of = ExecutionRef::Customer(who(name));
-        let timeline: Vec<_> = client
-            .timeline(of, Read::default())
-            .try_collect()
-            .await
-            .expect("it is read");
-        let receipt = client
-            .receipt(&who(name), "till", &format!("in-{name}"))
-            .await
-            .expect("it is known");
+        let timeline: Vec<_> =
+            client.timeline(of, Read::default()).try_collect().await.expect("it is read");
+        let receipt =
+            client.receipt(&who(name), "till", &format!("in-{name}")).await.expect("it is known");
         all.push(format!("{e:?} {} {timeline:?} {receipt:?}", why.summary));
     }
     for page_size in [1, 100] {
-        let filter = Filter {
-            page_size: Some(page_size),
-            ..Filter::default()
-        };
+        let filter = Filter { page_size: Some(page_size), ..Filter::default() };
         let listed: Vec<_> = client.list(filter).try_collect().await.expect("it lists");
-        let ids: Vec<String> = listed
-            .iter()
-            .map(|e| format!("{} {}", e.id, e.stage))
-            .collect();
+        let ids: Vec<String> = listed.iter().map(|e| format!("{} {}", e.id, e.stage)).collect();
         all.push(format!("{ids:?}"));
     }
-    let filter = Filter {
-        customer: Some(who(CUSTOMERS[2])),
-        ..Filter::default()
-    };
+    let filter = Filter { customer: Some(who(CUSTOMERS[2])), ..Filter::default() };
     let listed: Vec<_> = client.list(filter).try_collect().await.expect("it lists");
-    assert!(
-        listed
-            .iter()
-            .all(|e| e.customer.as_ref().is_some_and(|c| c.value == CUSTOMERS[2]))
-    );
+    assert!(listed.iter().all(|e| e.customer.as_ref().is_some_and(|c| c.value == CUSTOMERS[2])));
     all.push(listed.len().to_string());
     all
 }
@@ -140,10 +109,7 @@ async fn all_leave(server: &Server) {
         );
     }
     // This customer stays active.
-    assert_eq!(
-        send(&server.client, "shop.opened", "cat", "in-cat").await.0,
-        "started"
-    );
+    assert_eq!(send(&server.client, "shop.opened", "cat", "in-cat").await.0, "started");
     server.has_away(CUSTOMERS.len() as u64).await;
 }
 
@@ -161,13 +127,7 @@ async fn come_back(server: &Server) {
             "{name}"
         );
         assert_eq!(
-            send(
-                &server.client,
-                "shop.opened",
-                name,
-                &format!("again-{name}")
-            )
-            .await,
+            send(&server.client, "shop.opened", name, &format!("again-{name}")).await,
             ("started", false)
         );
         let of = ExecutionRef::Latest {
@@ -175,18 +135,9 @@ async fn come_back(server: &Server) {
             journey: "visits".to_owned(),
             instance: None,
         };
-        let e = server
-            .client
-            .get(&of, Read::default())
-            .await
-            .expect("it is found")
-            .execution;
+        let e = server.client.get(&of, Read::default()).await.expect("it is found").execution;
         assert_eq!(e.map(|e| (e.run, e.stage)), Some((2, "inside".to_owned())));
-        assert_eq!(
-            server.metric("customers").await,
-            before,
-            "{name} is not somebody new"
-        );
+        assert_eq!(server.metric("customers").await, before, "{name} is not somebody new");
     }
     server.has_away(0).await;
 }
@@ -201,20 +152,13 @@ async fn they_come_back_after_kill_and_without_checkpoints() {
     let folder = tempfile::tempdir().unwrap();
     let dir = folder.path().join("data");
     let server = Server::serves(&dir, SHORT).await;
-    server
-        .client
-        .publish(VISITS, "test")
-        .await
-        .expect("publishes");
+    server.client.publish(VISITS, "test").await.expect("publishes");
     all_leave(&server).await;
     let before = asked(&server.client).await;
     server.kill();
 
     let server = Server::serves(&dir, SHORT).await;
-    assert_eq!(
-        server.metric("customers_away").await,
-        CUSTOMERS.len() as u64
-    );
+    assert_eq!(server.metric("customers_away").await, CUSTOMERS.len() as u64);
     assert_eq!(before, asked(&server.client).await, "after a kill");
     server.checkpointed().await;
     assert_eq!(before, asked(&server.client).await, "after a checkpoint");
@@ -222,10 +166,7 @@ async fn they_come_back_after_kill_and_without_checkpoints() {
 
     without(&dir, "checkpoints");
     let server = Server::serves(&dir, SHORT).await;
-    assert_eq!(
-        server.metric("customers_away").await,
-        CUSTOMERS.len() as u64
-    );
+    assert_eq!(server.metric("customers_away").await, CUSTOMERS.len() as u64);
     assert_eq!(before, asked(&server.client).await, "without checkpoints");
     come_back(&server).await;
     let here = asked(&server.client).await;
@@ -237,57 +178,30 @@ async fn they_come_back_after_kill_and_without_checkpoints() {
     // and once more
     for name in CUSTOMERS {
         assert_eq!(
-            send(&server.client, "shop.closed", name, &format!("2-{name}"))
-                .await
-                .0,
+            send(&server.client, "shop.closed", name, &format!("2-{name}")).await.0,
             "moved"
         );
     }
     server.has_away(CUSTOMERS.len() as u64).await;
     for name in CUSTOMERS {
         assert_eq!(
-            send(&server.client, "shop.opened", name, &format!("3-{name}"))
-                .await
-                .0,
+            send(&server.client, "shop.opened", name, &format!("3-{name}")).await.0,
             "started"
         );
     }
     for page_size in [1, 2, 1_000] {
-        let filter = Filter {
-            page_size: Some(page_size),
-            ..Filter::default()
-        };
-        let all: Vec<_> = server
-            .client
-            .list(filter)
-            .try_collect()
-            .await
-            .expect("it lists");
+        let filter = Filter { page_size: Some(page_size), ..Filter::default() };
+        let all: Vec<_> = server.client.list(filter).try_collect().await.expect("it lists");
         assert_eq!(all.len(), 3 * CUSTOMERS.len() + 1, "every run is listed");
         let ids: std::collections::BTreeSet<&str> = all.iter().map(|e| e.id.as_str()).collect();
         assert_eq!(ids.len(), all.len(), "once");
     }
     for (statuses, many) in [
-        (
-            vec![sojourn_client::wire::Status::Active],
-            CUSTOMERS.len() + 1,
-        ),
-        (
-            vec![sojourn_client::wire::Status::Completed],
-            2 * CUSTOMERS.len(),
-        ),
+        (vec![sojourn_client::wire::Status::Active], CUSTOMERS.len() + 1),
+        (vec![sojourn_client::wire::Status::Completed], 2 * CUSTOMERS.len()),
     ] {
-        let filter = Filter {
-            statuses,
-            page_size: Some(3),
-            ..Filter::default()
-        };
-        let some: Vec<_> = server
-            .client
-            .list(filter)
-            .try_collect()
-            .await
-            .expect("it lists");
+        let filter = Filter { statuses, page_size: Some(3), ..Filter::default() };
+        let some: Vec<_> = server.client.list(filter).try_collect().await.expect("it lists");
         assert_eq!(some.len(), many);
     }
     server.stop();
@@ -308,11 +222,7 @@ stages:
       - { to: paid, on: order.paid }
   - { stage: paid, end: done }
 ";
-    server
-        .client
-        .publish(journey, "test")
-        .await
-        .expect("publishes");
+    server.client.publish(journey, "test").await.expect("publishes");
     let send = async |kind: &str, order: &str| {
         let signal = Signal::with_id(kind, format!("{kind} {order}"))
             .source("till")
@@ -330,11 +240,8 @@ stages:
     let again = send("order.paid", "b 2").await;
     assert!(again.no_match && again.duplicate, "{again:?}");
     assert_eq!(send("order.paid", "a 1").await.first_word(), "moved");
-    let page = server
-        .client
-        .unmatched_page(&UnmatchedFilter::default(), "")
-        .await
-        .expect("it lists");
+    let page =
+        server.client.unmatched_page(&UnmatchedFilter::default(), "").await.expect("it lists");
     assert_eq!((page.signals.len(), page.no_match.len()), (0, 1));
 }
 
@@ -344,40 +251,23 @@ async fn what_moved_nothing_is_listed() {
     let folder = tempfile::tempdir().unwrap();
     let dir = folder.path().join("data");
     let server = Server::serves(&dir, NO_CHECKPOINTS).await;
-    server
-        .client
-        .publish(VISITS, "test")
-        .await
-        .expect("publishes");
+    server.client.publish(VISITS, "test").await.expect("publishes");
     for name in CUSTOMERS {
         send(&server.client, "shop.opened", name, &format!("in-{name}")).await;
     }
     let mut sent = Vec::new();
     for round in 0..7 {
         for name in CUSTOMERS {
-            let (kind, id) = (
-                ["shop.waved", "shop.sang"][round % 2],
-                format!("{round}-{name}"),
-            );
+            let (kind, id) = (["shop.waved", "shop.sang"][round % 2], format!("{round}-{name}"));
             assert_eq!(send(&server.client, kind, name, &id).await.0, "unmatched");
             sent.push((kind.to_owned(), id));
         }
     }
-    assert_eq!(
-        send(&server.client, "shop.sang", "nobody", "n1").await.0,
-        "no_match"
-    );
-    let first = server
-        .client
-        .unmatched_page(&UnmatchedFilter::default(), "")
-        .await
-        .expect("it lists");
-    let ids: Vec<_> = first
-        .no_match
-        .iter()
-        .filter_map(|n| n.signal.as_ref())
-        .map(|s| s.id.as_str())
-        .collect();
+    assert_eq!(send(&server.client, "shop.sang", "nobody", "n1").await.0, "no_match");
+    let first =
+        server.client.unmatched_page(&UnmatchedFilter::default(), "").await.expect("it lists");
+    let ids: Vec<_> =
+        first.no_match.iter().filter_map(|n| n.signal.as_ref()).map(|s| s.id.as_str()).collect();
     assert_eq!(ids, ["n1"]);
     listed(&server.client, &sent).await;
     server.stop();
@@ -391,20 +281,15 @@ async fn what_moved_nothing_is_listed() {
     server.kill();
     let server = Server::serves(&dir, NO_CHECKPOINTS).await;
     listed(&server.client, &sent).await;
-    let error = server
-        .client
-        .unmatched_page(&UnmatchedFilter::default(), "nonsense")
-        .await
-        .unwrap_err();
+    let error =
+        server.client.unmatched_page(&UnmatchedFilter::default(), "nonsense").await.unwrap_err();
     assert!(error.to_string().contains("page_token"), "{error}");
 }
 
 async fn listed(client: &Client, sent: &[(String, String)]) {
     for kind in [None, Some("shop.sang"), Some("shop.never")] {
-        let mut expected: Vec<&(String, String)> = sent
-            .iter()
-            .filter(|(k, _)| kind.is_none_or(|kind| kind == k))
-            .collect();
+        let mut expected: Vec<&(String, String)> =
+            sent.iter().filter(|(k, _)| kind.is_none_or(|kind| kind == k)).collect();
         expected.sort();
         for page_size in [1, 3, 1_000] {
             let filter = UnmatchedFilter {
@@ -414,10 +299,7 @@ async fn listed(client: &Client, sent: &[(String, String)]) {
             };
             let (mut found, mut places, mut token) = (Vec::new(), Vec::new(), String::new());
             loop {
-                let page = client
-                    .unmatched_page(&filter, &token)
-                    .await
-                    .expect("it lists");
+                let page = client.unmatched_page(&filter, &token).await.expect("it lists");
                 assert!(page.signals.len() <= page_size as usize, "a page is full");
                 for s in page.signals {
                     assert_eq!((s.journey.as_str(), s.stage.as_str()), ("visits", "inside"));
@@ -433,11 +315,7 @@ async fn listed(client: &Client, sent: &[(String, String)]) {
             }
             assert!(places.is_sorted(), "{places:?}");
             found.sort();
-            assert_eq!(
-                found.iter().collect::<Vec<_>>(),
-                expected,
-                "{kind:?} {page_size}"
-            );
+            assert_eq!(found.iter().collect::<Vec<_>>(), expected, "{kind:?} {page_size}");
         }
     }
 }
@@ -452,9 +330,7 @@ async fn customers_who_return_together_each_get_their_own_record() {
     let all_send = async |kind: &str, fate: &str| {
         let mut pending = Vec::new();
         for number in 0..150 {
-            let signal = Signal::new(kind)
-                .source("till")
-                .customer("id", number.to_string());
+            let signal = Signal::new(kind).source("till").customer("id", number.to_string());
             pending.push(client.enqueue(signal).await.expect("it is queued"));
         }
         for outcome in pending {

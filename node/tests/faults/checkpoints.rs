@@ -8,10 +8,8 @@ use std::sync::Arc;
 use std::time::Instant;
 
 /// Checkpoints every second.
-const OFTEN: &[(&str, &str)] = &[
-    ("SOJOURN_CHECKPOINT__EVERY_SECONDS", "1"),
-    ("SOJOURN_LIMITS__DISK_FREE_MIN", "0"),
-];
+const OFTEN: &[(&str, &str)] =
+    &[("SOJOURN_CHECKPOINT__EVERY_SECONDS", "1"), ("SOJOURN_LIMITS__DISK_FREE_MIN", "0")];
 
 /// Creates a folder that depends on its checkpoints: the log is purged before them, and has entries after them.
 async fn used_folder(dir: &Path) -> (Acknowledged, Vec<String>) {
@@ -40,10 +38,7 @@ async fn used_folder(dir: &Path) -> (Acknowledged, Vec<String>) {
 
 /// Whether the log of every group begins after its first entry.
 fn is_purged(dir: &Path) -> bool {
-    let config = HostConfig {
-        dir: dir.to_owned(),
-        ..HostConfig::default()
-    };
+    let config = HostConfig { dir: dir.to_owned(), ..HostConfig::default() };
     let (log, _) = open_log(&config, Arc::new(DefaultFileSystem)).expect("opens");
     let purged = |group| log.meta(GroupId(group), MetaKey::Purged).is_some();
     (0..3).all(purged)
@@ -78,10 +73,7 @@ async fn corrupt_checkpoints_are_set_aside_and_made_again_from_history() {
         assert_eq!(before, after, "{name}");
         goes_on(&server.client, "new").await;
         let log = server.log();
-        assert!(
-            log.contains("WARN") && log.contains("was rebuilt from history"),
-            "{name}: {log}"
-        );
+        assert!(log.contains("WARN") && log.contains("was rebuilt from history"), "{name}: {log}");
         // The rebuilt checkpoints are saved, so the next start does not need history.
         server.stop();
         let (code, shown) = repair(&dir, &[]);
@@ -105,24 +97,14 @@ async fn a_turned_bit_is_noticed_or_was_not_needed() {
     for place in 0..places {
         let dir = folder.path().join("data");
         copy_all(&template, &dir);
-        flip(
-            &dir.join("checkpoints/db"),
-            length * (2 * place + 1) / (2 * places),
-        );
+        flip(&dir.join("checkpoints/db"), length * (2 * place + 1) / (2 * places));
         let (code, shown) = repair(&dir, &[]);
-        assert!(
-            code == 0 || shown.contains("checkpoints: damaged"),
-            "{shown}"
-        );
+        assert!(code == 0 || shown.contains("checkpoints: damaged"), "{shown}");
         let mut server = Server::serves(&dir, NO_CHECKPOINTS).await;
         let rebuilt = server.log().contains("was rebuilt");
         assert!(rebuilt || code == 0, "{shown}\n{}", server.log());
         all_there(&server.client, &acknowledged).await;
-        assert_eq!(
-            before,
-            story(&server.client, &acknowledged).await,
-            "{place}"
-        );
+        assert_eq!(before, story(&server.client, &acknowledged).await, "{place}");
         noticed += u64::from(rebuilt);
         drop(server);
         std::fs::remove_dir_all(&dir).unwrap();
@@ -142,10 +124,7 @@ async fn repair_names_corrupt_checkpoints_and_changes_nothing_unless_asked() {
     let damaged = std::fs::read(dir.join("checkpoints/db")).unwrap();
     let (code, shown) = repair(&dir, &[]);
     assert_eq!(code, 5, "{shown}");
-    assert!(
-        shown.contains("checkpoints: damaged") && shown.contains("nothing is lost"),
-        "{shown}"
-    );
+    assert!(shown.contains("checkpoints: damaged") && shown.contains("nothing is lost"), "{shown}");
     assert_eq!(std::fs::read(dir.join("checkpoints/db")).unwrap(), damaged);
     let (code, shown) = repair(&dir, &["--json"]);
     let json: serde_json::Value = serde_json::from_str(&shown).expect("it is json");

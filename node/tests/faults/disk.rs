@@ -35,13 +35,8 @@ impl Mounted {
     pub fn new(size: &str) -> Option<Mounted> {
         let folder = tempfile::tempdir().unwrap();
         let size = format!("size={size}");
-        if let Err(why) = run(
-            &["mount", "-t", "tmpfs", "-o", &size, "tmpfs"],
-            folder.path(),
-        ) {
-            skip::skipped(&format!(
-                "cannot mount a tmpfs (needs root or CAP_SYS_ADMIN): {why}"
-            ));
+        if let Err(why) = run(&["mount", "-t", "tmpfs", "-o", &size, "tmpfs"], folder.path()) {
+            skip::skipped(&format!("cannot mount a tmpfs (needs root or CAP_SYS_ADMIN): {why}"));
             return None;
         }
         Some(Mounted { folder })
@@ -125,10 +120,7 @@ async fn with_little_space_left_signals_are_refused_and_reads_answered() {
     disk.fill_up_to(10 << 20);
     let server = Server::serves(&dir, &env).await;
     let quick = server.client.with_deadline(Duration::from_secs(2));
-    let error = quick
-        .send(signal("t.start", "early", 10))
-        .await
-        .unwrap_err();
+    let error = quick.send(signal("t.start", "early", 10)).await.unwrap_err();
     assert_eq!(error.cause(), "overloaded_disk", "{error:?}");
     all_there(&server.client, &acknowledged).await;
 }
@@ -139,10 +131,7 @@ async fn until_refused(client: &Client) -> sojourn_client::Error {
     let mut n = 0;
     while tokio::time::Instant::now() < until {
         n += 1;
-        match client
-            .send(signal("t.start", &format!("more{n}"), 10))
-            .await
-        {
+        match client.send(signal("t.start", &format!("more{n}"), 10)).await {
             Ok(Outcome::Done(_)) => tokio::time::sleep(Duration::from_millis(20)).await,
             Ok(other) => panic!("{other:?}"),
             Err(error) => return error,
@@ -188,12 +177,7 @@ async fn a_full_disk_stops_the_node_and_loses_nothing() {
         disk.fill_up_to(6 << 20);
         acknowledged.extend(send_until_the_end(&server.client).await);
         let ended = server.gone();
-        ended.refuses(&[
-            "writing",
-            "the disk is full",
-            "free some space",
-            "start the node again",
-        ]);
+        ended.refuses(&["writing", "the disk is full", "free some space", "start the node again"]);
         let shown = dir.display().to_string();
         ended.refuses(&[&shown]);
         disk.make_room();
@@ -220,10 +204,7 @@ async fn a_start_on_a_full_disk_says_so() {
     server.kill();
     disk.fill_up_to(0);
     let fresh = disk.path().join("fresh");
-    let ended = Server::start(&fresh, NO_CHECKPOINTS)
-        .await
-        .err()
-        .expect("it refuses");
+    let ended = Server::start(&fresh, NO_CHECKPOINTS).await.err().expect("it refuses");
     let error = ended.error().to_lowercase();
     assert!(error.contains("space"), "{error}");
     if let Err(ended) = Server::start(&dir, NO_CHECKPOINTS).await {
@@ -250,11 +231,7 @@ fn a_failed_fsync_stops_the_node_and_nothing_is_acknowledged_after_it() {
     config.listen.peer.set_port(0);
     config.cluster.bootstrap = true;
     let run = || {
-        tokio::runtime::Builder::new_multi_thread()
-            .worker_threads(2)
-            .enable_all()
-            .build()
-            .unwrap()
+        tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build().unwrap()
     };
     let runtime = run();
     let acknowledged = runtime.block_on(async {
@@ -269,9 +246,7 @@ fn a_failed_fsync_stops_the_node_and_nothing_is_acknowledged_after_it() {
         })
         .await
         .expect("it starts");
-        let client = Client::connect(format!("http://{}", node.grpc))
-            .await
-            .unwrap();
+        let client = Client::connect(format!("http://{}", node.grpc)).await.unwrap();
         publish(&client).await;
         let acknowledged = send_all(&client, 0..10).await;
         disk.set(Fault::Sync);
@@ -283,12 +258,8 @@ fn a_failed_fsync_stops_the_node_and_nothing_is_acknowledged_after_it() {
                 "acknowledged what is not on disk: {outcome:?}"
             );
         }
-        let failed = tokio::time::timeout(PATIENCE, node.failed())
-            .await
-            .expect("it fails");
-        let NodeError::Failed(failure) = &failed else {
-            panic!("{failed}")
-        };
+        let failed = tokio::time::timeout(PATIENCE, node.failed()).await.expect("it fails");
+        let NodeError::Failed(failure) = &failed else { panic!("{failed}") };
         assert!(failed.is_data(), "{failed}");
         assert!(failure.what.contains("fsync"), "{failure}");
         assert!(failure.where_.contains("log"), "{failure}");

@@ -33,46 +33,28 @@ async fn what_came_before_an_execution_is_known_after_a_kill() {
     let folder = tempfile::tempdir().unwrap();
     let dir = folder.path().join("data");
     let server = Server::serves(&dir, NO_CHECKPOINTS).await;
-    let strict = PARCEL
-        .replace("parcel\nlookback: 10m", "strict")
-        .replace("stage: packed", "stage: waits");
+    let strict =
+        PARCEL.replace("parcel\nlookback: 10m", "strict").replace("stage: packed", "stage: waits");
     for journey in [PARCEL, &strict] {
         let published = server.client.publish(journey, "test").await;
         published.expect("publishes");
     }
     let booked = serde_json::json!({ "state": "booked" });
     let nothing = serde_json::json!({});
-    assert_eq!(
-        send(&server, "bank.Transfer.changed", booked).await,
-        "no_match"
-    );
+    assert_eq!(send(&server, "bank.Transfer.changed", booked).await, "no_match");
     server.kill();
     let server = Server::serves(&dir, NO_CHECKPOINTS).await;
-    assert_eq!(
-        send(&server, "shop.parcel.ordered", nothing.clone()).await,
-        "started"
-    );
+    assert_eq!(send(&server, "shop.parcel.ordered", nothing.clone()).await, "started");
     let latest = |journey: &str| ExecutionRef::Latest {
         customer: Identifier::new("id", "Åse"),
         journey: journey.to_owned(),
         instance: None,
     };
-    let sent = server
-        .client
-        .get(&latest("parcel"), Read::default())
-        .await
-        .expect("it is found");
+    let sent = server.client.get(&latest("parcel"), Read::default()).await.expect("it is found");
     assert_eq!(sent.execution.expect("it is shown").stage, "sent");
-    let why = server
-        .client
-        .why(&latest("strict"), Read::default())
-        .await
-        .expect("it says why");
+    let why = server.client.why(&latest("strict"), Read::default()).await.expect("it says why");
     let text = &why.ways[0].text;
-    assert!(
-        text.contains("bank.Transfer.state came too early, at "),
-        "{text}"
-    );
+    assert!(text.contains("bank.Transfer.state came too early, at "), "{text}");
 }
 
 /// The filter omits signals that moved another execution, and types that no journey uses.
@@ -88,12 +70,7 @@ async fn only_what_did_nothing_at_all_is_listed_where_that_is_asked_for() {
         published.expect("publishes");
     }
     let mut number = 0;
-    for (kind, n) in [
-        ("till.opened", 0),
-        ("till.waved", 0),
-        ("till.closed", 1),
-        ("till.paid", 2),
-    ] {
+    for (kind, n) in [("till.opened", 0), ("till.waved", 0), ("till.closed", 1), ("till.paid", 2)] {
         number += 1;
         let signal = Signal::with_id(kind, number.to_string())
             .source("till")

@@ -13,22 +13,14 @@ async fn a_folder_that_cannot_be_used_is_named_with_what_to_do() {
         (
             |d| std::fs::write(d.join("FORMAT"), "sojourn 2\n").unwrap(),
             5,
-            &[
-                "\"sojourn 2\"",
-                "this version reads \"sojourn 1\"",
-                "use the version that wrote it",
-            ],
+            &["\"sojourn 2\"", "this version reads \"sojourn 1\"", "use the version that wrote it"],
         ),
         (
             |d| std::fs::write(d.join("FORMAT"), "sojourn 0\n").unwrap(),
             5,
             &["\"sojourn 0\"", "use the version that wrote it"],
         ),
-        (
-            |d| std::fs::write(d.join("FORMAT"), [0xff, 0x00, 0x9f]).unwrap(),
-            5,
-            &["its format is"],
-        ),
+        (|d| std::fs::write(d.join("FORMAT"), [0xff, 0x00, 0x9f]).unwrap(), 5, &["its format is"]),
         (
             |d| std::fs::remove_file(d.join("FORMAT")).unwrap(),
             5,
@@ -44,16 +36,8 @@ async fn a_folder_that_cannot_be_used_is_named_with_what_to_do() {
             5,
             &["node-id", "expected a number"],
         ),
-        (
-            |d| std::fs::remove_file(d.join("node-id")).unwrap(),
-            5,
-            &["node-id", "from a copy"],
-        ),
-        (
-            |d| std::fs::write(d.join("cluster-id"), "").unwrap(),
-            5,
-            &["cluster-id is empty"],
-        ),
+        (|d| std::fs::remove_file(d.join("node-id")).unwrap(), 5, &["node-id", "from a copy"]),
+        (|d| std::fs::write(d.join("cluster-id"), "").unwrap(), 5, &["cluster-id is empty"]),
         (
             |d| std::fs::write(d.join("cluster-id"), "somebody else\n").unwrap(),
             5,
@@ -67,10 +51,7 @@ async fn a_folder_that_cannot_be_used_is_named_with_what_to_do() {
         let dir = folder.path().join(format!("case-{number}"));
         copy_all(&template, &dir);
         damage(&dir);
-        let ended = Server::start(&dir, NO_CHECKPOINTS)
-            .await
-            .err()
-            .expect("it refuses");
+        let ended = Server::start(&dir, NO_CHECKPOINTS).await.err().expect("it refuses");
         ended.ends(code, words);
         let shown = dir.display().to_string();
         ended.ends(code, &[&shown]);
@@ -82,10 +63,7 @@ async fn a_folder_is_one_nodes() {
     let folder = tempfile::tempdir().unwrap();
     let dir = folder.path().join("data");
     let server = Server::serves(&dir, NO_CHECKPOINTS).await;
-    let second = Server::start(&dir, NO_CHECKPOINTS)
-        .await
-        .err()
-        .expect("it refuses");
+    let second = Server::start(&dir, NO_CHECKPOINTS).await.err().expect("it refuses");
     second.ends(1, &["another process has it open", "--data"]);
     let (code, shown) = repair(&dir, &[]);
     assert_eq!(code, 1, "{shown}");
@@ -101,10 +79,7 @@ async fn a_file_is_no_folder() {
     std::fs::write(&file, "mine").unwrap();
     let ended = Server::start(&file, &[]).await.err().expect("it refuses");
     ended.ends(1, &["it is a file", "--data"]);
-    let below = Server::start(&file.join("below"), &[])
-        .await
-        .err()
-        .expect("it refuses");
+    let below = Server::start(&file.join("below"), &[]).await.err().expect("it refuses");
     below.ends(1, &["it cannot be written", "--data"]);
     assert_eq!(std::fs::read(&file).unwrap(), b"mine");
     let (code, shown) = repair(&file, &[]);
@@ -117,10 +92,7 @@ async fn a_folder_of_something_else_is_left_alone() {
     let folder = tempfile::tempdir().unwrap();
     std::fs::write(folder.path().join("holiday.jpg"), "a picture").unwrap();
     open_to_everyone(folder.path());
-    let ended = Server::start(folder.path(), &[])
-        .await
-        .err()
-        .expect("it refuses");
+    let ended = Server::start(folder.path(), &[]).await.err().expect("it refuses");
     ended.refuses(&["it is not empty", "choose an empty one"]);
     assert!(!folder.path().join("FORMAT").exists());
     assert_eq!(mode(folder.path()), 0o755);
@@ -181,9 +153,6 @@ async fn a_used_data_directory_that_others_can_read_gets_a_warning_and_keeps_its
     open_to_everyone(&dir);
 
     let log = Server::serves(&dir, NO_CHECKPOINTS).await.stop().log;
-    assert!(
-        log.contains(&format!("chmod 700 {}", dir.display())),
-        "{log}"
-    );
+    assert!(log.contains(&format!("chmod 700 {}", dir.display())), "{log}");
     assert_eq!(mode(&dir), 0o755);
 }

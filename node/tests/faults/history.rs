@@ -71,10 +71,7 @@ async fn damage_files(every_file: bool) {
             std::fs::remove_dir_all(&dir).unwrap();
         }
     }
-    assert!(
-        refused.len() > 10,
-        "refused {refused:?}, unharmed {unharmed:?}"
-    );
+    assert!(refused.len() > 10, "refused {refused:?}, unharmed {unharmed:?}");
 }
 
 /// A history from a backup that is older than the rest would have a gap.
@@ -94,10 +91,7 @@ async fn an_older_history_is_refused() {
     let newer = folder.path().join("newer");
     std::fs::rename(dir.join("history"), &newer).unwrap();
     copy_all(&older, &dir.join("history"));
-    let ended = Server::start(&dir, NO_CHECKPOINTS)
-        .await
-        .err()
-        .expect("it refuses");
+    let ended = Server::start(&dir, NO_CHECKPOINTS).await.err().expect("it refuses");
     ended.refuses(&["history", "it ends at entry", "was complete up to", "copy"]);
     let (code, shown) = repair(&dir, &["--apply"]);
     assert_eq!(code, 5, "{shown}");

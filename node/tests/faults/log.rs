@@ -72,28 +72,17 @@ async fn damage_in_the_middle_is_refused_shown_and_cut_when_asked() {
     flip(&last.path, offset);
     let damaged = std::fs::read(&last.path).unwrap();
 
-    let ended = Server::start(&dir, NO_CHECKPOINTS)
-        .await
-        .err()
-        .expect("it refuses");
+    let ended = Server::start(&dir, NO_CHECKPOINTS).await.err().expect("it refuses");
     let file = last.path.display().to_string();
     ended.refuses(&[&file, "offset", "`sojourn repair`"]);
-    assert_eq!(
-        std::fs::read(&last.path).unwrap(),
-        damaged,
-        "nothing is changed"
-    );
+    assert_eq!(std::fs::read(&last.path).unwrap(), damaged, "nothing is changed");
 
     let (code, shown) = repair(&dir, &[]);
     assert_eq!(code, 5, "{shown}");
     for word in ["damage in", &file, "would lose", "shard", "--apply"] {
         assert!(shown.contains(word), "{word}: {shown}");
     }
-    assert_eq!(
-        std::fs::read(&last.path).unwrap(),
-        damaged,
-        "nothing is changed"
-    );
+    assert_eq!(std::fs::read(&last.path).unwrap(), damaged, "nothing is changed");
     let (code, shown) = repair(&dir, &["--apply"]);
     assert_eq!(code, 0, "{shown}");
     let aside = last.path.with_extension("raftlog.damaged-1");
@@ -144,10 +133,7 @@ async fn what_a_checkpoint_covers_is_not_lost_with_the_log() {
         std::fs::remove_dir_all(&dir).unwrap();
         copy_all(&template, &dir);
         flip(&newest(&dir).path, offset);
-        let ended = Server::start(&dir, NO_CHECKPOINTS)
-            .await
-            .err()
-            .expect("it refuses");
+        let ended = Server::start(&dir, NO_CHECKPOINTS).await.err().expect("it refuses");
         ended.refuses(&["offset", "`sojourn repair`"]);
         let (code, shown) = repair(&dir, &["--apply"]);
         assert_eq!(code, 0, "{shown}");
@@ -174,20 +160,14 @@ async fn a_log_that_is_missing_is_not_begun_again() {
     let acknowledged = send_all(&server.client, 0..5).await;
     server.stop();
     std::fs::rename(dir.join("log"), folder.path().join("log")).unwrap();
-    let ended = Server::start(&dir, NO_CHECKPOINTS)
-        .await
-        .err()
-        .expect("it refuses");
+    let ended = Server::start(&dir, NO_CHECKPOINTS).await.err().expect("it refuses");
     ended.refuses(&["the log is missing", "restore the data directory"]);
     assert!(!dir.join("log").exists());
     // It also refuses if only the node's identity remains, as it would create a second cluster with the same ID.
     for part in ["history", "checkpoints"] {
         std::fs::rename(dir.join(part), folder.path().join(part)).unwrap();
     }
-    let ended = Server::start(&dir, NO_CHECKPOINTS)
-        .await
-        .err()
-        .expect("it refuses");
+    let ended = Server::start(&dir, NO_CHECKPOINTS).await.err().expect("it refuses");
     ended.refuses(&["the log is missing", "log-begun"]);
     std::fs::remove_dir_all(dir.join("history")).unwrap();
     for part in ["history", "checkpoints", "log"] {

@@ -40,9 +40,6 @@ async fn a_replica_that_closed_itself_is_opened_again_and_owns_its_shard() {
     assert_eq!(after.group.id(), GroupId::of_shard(ShardId(1)));
     let mut open = after.open();
     let owned = open.wait_for(|open| *open);
-    tokio::time::timeout(PATIENCE, owned)
-        .await
-        .unwrap()
-        .unwrap();
+    tokio::time::timeout(PATIENCE, owned).await.unwrap().unwrap();
     node.stop().await;
 }

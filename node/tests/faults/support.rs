@@ -27,10 +27,8 @@ stages:
 ";
 
 /// Settings that checkpoint only at shutdown.
-pub const NO_CHECKPOINTS: &[(&str, &str)] = &[
-    ("SOJOURN_CHECKPOINT__EVERY_SECONDS", "3600"),
-    ("SOJOURN_LIMITS__DISK_FREE_MIN", "0"),
-];
+pub const NO_CHECKPOINTS: &[(&str, &str)] =
+    &[("SOJOURN_CHECKPOINT__EVERY_SECONDS", "3600"), ("SOJOURN_LIMITS__DISK_FREE_MIN", "0")];
 
 /// The binary, with a data folder.
 pub fn sojourn(arguments: &[&str], dir: &Path, env: &[(&str, &str)]) -> Command {
@@ -40,10 +38,7 @@ pub fn sojourn(arguments: &[&str], dir: &Path, env: &[(&str, &str)]) -> Command 
         .arg("--data")
         .arg(dir)
         .env_remove("SOJOURN_CONFIG")
-        .env(
-            "SOJOURN_LOG",
-            "info,openraft=error,sled=warn,raft_engine=warn",
-        )
+        .env("SOJOURN_LOG", "info,openraft=error,sled=warn,raft_engine=warn")
         .env("NO_COLOR", "1")
         .envs(env.iter().copied())
         .stdin(Stdio::null())
@@ -103,10 +98,8 @@ impl Server {
             "--http",
             "127.0.0.1:0",
         ];
-        let mut child = sojourn(&arguments, dir, env)
-            .stdout(Stdio::null())
-            .spawn()
-            .expect("the binary starts");
+        let mut child =
+            sojourn(&arguments, dir, env).stdout(Stdio::null()).spawn().expect("the binary starts");
         let stderr = child.stderr.take().expect("it is piped");
         let (sender, lines) = mpsc::channel();
         std::thread::spawn(move || {
@@ -130,13 +123,7 @@ impl Server {
                     if let Some((grpc, http)) = addresses {
                         let client = Client::connect(grpc).await.expect("it answers");
                         let client = client.with_deadline(Duration::from_secs(20));
-                        return Ok(Server {
-                            child,
-                            client,
-                            http,
-                            lines,
-                            log,
-                        });
+                        return Ok(Server { child, client, http, lines, log });
                     }
                 }
                 Err(mpsc::RecvTimeoutError::Disconnected) => {
@@ -175,19 +162,11 @@ impl Server {
     /// A page of its HTTP listener.
     pub async fn http(&self, path: &str) -> String {
         use tokio::io::{AsyncReadExt, AsyncWriteExt};
-        let mut connection = tokio::net::TcpStream::connect(&self.http)
-            .await
-            .expect("it listens");
+        let mut connection = tokio::net::TcpStream::connect(&self.http).await.expect("it listens");
         let request = format!("GET {path} HTTP/1.0\r\n\r\n");
-        connection
-            .write_all(request.as_bytes())
-            .await
-            .expect("it reads");
+        connection.write_all(request.as_bytes()).await.expect("it reads");
         let mut page = String::new();
-        connection
-            .read_to_string(&mut page)
-            .await
-            .expect("it answers");
+        connection.read_to_string(&mut page).await.expect("it answers");
         page
     }
 
@@ -199,9 +178,7 @@ impl Server {
 
     /// Stops the server cleanly, with a final checkpoint.
     pub fn stop(self) -> Ended {
-        let asked = Command::new("kill")
-            .args(["-TERM", &self.child.id().to_string()])
-            .status();
+        let asked = Command::new("kill").args(["-TERM", &self.child.id().to_string()]).status();
         assert!(asked.expect("kill can be run").success());
         let ended = self.gone();
         assert_eq!(ended.code, Some(0), "{}", ended.log);
@@ -213,9 +190,8 @@ impl Server {
     /// Waits until it has ended.
     pub fn gone(mut self) -> Ended {
         let until = Instant::now() + PATIENCE;
-        while let Ok(line) = self
-            .lines
-            .recv_timeout(until.saturating_duration_since(Instant::now()))
+        while let Ok(line) =
+            self.lines.recv_timeout(until.saturating_duration_since(Instant::now()))
         {
             self.log.push(line);
         }
@@ -250,10 +226,7 @@ fn ended(child: &mut Child, log: Vec<String>) -> Ended {
             None => std::thread::sleep(Duration::from_millis(5)),
         }
     };
-    let ended = Ended {
-        code: status.code(),
-        log: log.join("\n"),
-    };
+    let ended = Ended { code: status.code(), log: log.join("\n") };
     no_panic_of_ours(&ended.log);
     ended
 }
@@ -267,13 +240,8 @@ fn no_panic_of_ours(log: &str) {
 
 /// Runs `sojourn repair`, and returns its exit code with its output or error.
 pub fn repair(dir: &Path, arguments: &[&str]) -> (i32, String) {
-    let Output {
-        status,
-        stdout,
-        stderr,
-    } = sojourn(&[&["repair"], arguments].concat(), dir, &[])
-        .output()
-        .expect("the binary starts");
+    let Output { status, stdout, stderr } =
+        sojourn(&[&["repair"], arguments].concat(), dir, &[]).output().expect("the binary starts");
     let log = String::from_utf8_lossy(&stderr);
     no_panic_of_ours(&log);
     let out = String::from_utf8_lossy(&stdout);
@@ -300,9 +268,10 @@ pub fn signal(kind: &str, customer: &str, padding: usize) -> Signal {
 
 /// Text that does not compress.
 fn noise(seed: &str, length: usize) -> String {
-    let mut state = seed.bytes().fold(0x9e37_79b9_7f4a_7c15_u64, |n, b| {
-        (n ^ u64::from(b)).wrapping_mul(0x0100_0000_01b3)
-    }) | 1;
+    let mut state = seed
+        .bytes()
+        .fold(0x9e37_79b9_7f4a_7c15_u64, |n, b| (n ^ u64::from(b)).wrapping_mul(0x0100_0000_01b3))
+        | 1;
     let mut next = || {
         state ^= state << 13;
         state ^= state >> 7;
@@ -348,18 +317,16 @@ pub async fn all_there(client: &Client, acknowledged: &Acknowledged) {
 }
 
 pub async fn missing(client: &Client, acknowledged: &Acknowledged) -> Vec<String> {
-    let asked = acknowledged
-        .iter()
-        .map(|((customer, id), word)| async move {
-            let customer = Identifier::new("id", customer);
-            match client.receipt(&customer, "test", id).await {
-                Ok(receipt) => {
-                    assert_eq!(receipt.first_word(), *word, "{id}");
-                    None
-                }
-                Err(error) => Some(format!("{id}: {error}")),
+    let asked = acknowledged.iter().map(|((customer, id), word)| async move {
+        let customer = Identifier::new("id", customer);
+        match client.receipt(&customer, "test", id).await {
+            Ok(receipt) => {
+                assert_eq!(receipt.first_word(), *word, "{id}");
+                None
             }
-        });
+            Err(error) => Some(format!("{id}: {error}")),
+        }
+    });
     let asked = stream::iter(asked).buffer_unordered(16);
     asked.filter_map(async |lost| lost).collect().await
 }
@@ -388,11 +355,7 @@ pub async fn story(client: &Client, acknowledged: &Acknowledged) -> Vec<String> 
 /// Asserts that the server still processes signals.
 pub async fn goes_on(client: &Client, customer: &str) {
     let outcome = client.send(signal("t.start", customer, 10)).await;
-    let word = outcome
-        .as_ref()
-        .ok()
-        .and_then(|o| o.receipt())
-        .map(|r| r.word());
+    let word = outcome.as_ref().ok().and_then(|o| o.receipt()).map(|r| r.word());
     assert_eq!(word, Some("started"), "{outcome:?}");
 }
 
@@ -427,10 +390,7 @@ pub fn files(dir: &Path) -> Vec<PathBuf> {
 /// How much of a file is not reserved space.
 pub fn used(path: &Path) -> u64 {
     let bytes = std::fs::read(path).expect("reads");
-    bytes
-        .iter()
-        .rposition(|b| *b != 0)
-        .map_or(0, |at| at as u64 + 1)
+    bytes.iter().rposition(|b| *b != 0).map_or(0, |at| at as u64 + 1)
 }
 
 /// Flips one bit in every `every` bytes of the file's used part.

@@ -19,11 +19,7 @@ stages: [{ stage: waiting, transitions: [{ to: done, on: web.login }] }, { stage
 async fn publish_unchecked(dir: &Path, text: String) {
     let history = Store::open(&dir.join("history")).expect("history opens");
     let machine = Arc::new(CatalogMachine::new(Arc::new(history)));
-    let host = Host::open(HostConfig {
-        dir: dir.to_owned(),
-        node: 1,
-        ..HostConfig::default()
-    });
+    let host = Host::open(HostConfig { dir: dir.to_owned(), node: 1, ..HostConfig::default() });
     let host = host.await.expect("the log opens");
     let group = host.join_group(GroupId::CATALOG, machine.clone(), 0).await;
     let group = group.expect("the catalog opens");
@@ -66,10 +62,7 @@ async fn signals_are_not_dropped_while_a_live_journey_cannot_be_compiled() {
     assert!(error.message().contains("journey welcome"), "{error}");
     let status = client.cluster_status().await.expect("a status");
     let mut problems = status.problems.iter();
-    assert!(
-        problems.any(|problem| problem.text.contains("journey welcome")),
-        "{status:?}"
-    );
+    assert!(problems.any(|problem| problem.text.contains("journey welcome")), "{status:?}");
 
     // Once a readable version is live, the same signal has its effect.
     client.publish(WELCOME, "test").await.expect("publishes");

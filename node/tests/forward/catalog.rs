@@ -23,11 +23,8 @@ async fn a_journey_published_through_another_node_is_live_in_every_shard() {
     };
     let info = client.deactivate(off).await.unwrap().into_inner().journey;
     assert_eq!(info.unwrap().state, v1::JourneyState::Held as i32);
-    let on = v1::ActivateRequest {
-        journey: "line".into(),
-        actor: "ann".into(),
-        ..Default::default()
-    };
+    let on =
+        v1::ActivateRequest { journey: "line".into(), actor: "ann".into(), ..Default::default() };
     let info = client.activate(on).await.unwrap().into_inner().journey;
     assert_eq!(info.unwrap().state, v1::JourneyState::Active as i32);
     let endpoint = v1::Endpoint {
@@ -47,36 +44,24 @@ async fn a_journey_published_through_another_node_is_live_in_every_shard() {
     let mut first = members[0].journeys();
     let listed = first.list_endpoints(v1::ListEndpointsRequest::default());
     assert_eq!(listed.await.unwrap().into_inner().endpoints.len(), 1);
-    let delete = v1::DeleteEndpointRequest {
-        name: "crm".into(),
-        actor: "ann".into(),
-        ..Default::default()
-    };
+    let delete =
+        v1::DeleteEndpointRequest { name: "crm".into(), actor: "ann".into(), ..Default::default() };
     client.delete_endpoint(delete.clone()).await.unwrap();
     // the owner's refusal, word for word
-    let here = members[0]
-        .journeys()
-        .delete_endpoint(delete.clone())
-        .await
-        .unwrap_err();
+    let here = members[0].journeys().delete_endpoint(delete.clone()).await.unwrap_err();
     let there = client.delete_endpoint(delete).await.unwrap_err();
     assert_eq!(there.code(), Code::FailedPrecondition);
     assert_eq!(here.message(), there.message());
     // An invalid definition is refused with the positions of its errors.
-    let bad = v1::PublishRequest {
-        text: "journey: [".into(),
-        ..Default::default()
-    };
+    let bad = v1::PublishRequest { text: "journey: [".into(), ..Default::default() };
     let status = client.publish(bad).await.unwrap_err();
     assert_eq!(status.code(), Code::InvalidArgument);
     let details = status.get_error_details();
     assert!(!details.bad_request().unwrap().field_violations.is_empty());
     // A forwarded request is not forwarded again, but the header is ignored on the public port.
     let forwarded = || {
-        let mut request = tonic::Request::new(v1::PublishRequest {
-            text: JOURNEY.into(),
-            ..Default::default()
-        });
+        let mut request =
+            tonic::Request::new(v1::PublishRequest { text: JOURNEY.into(), ..Default::default() });
         let metadata = request.metadata_mut();
         metadata.insert("sojourn-forwarded", "1".parse().unwrap());
         request
@@ -97,19 +82,13 @@ async fn consent_is_unknown_on_a_node_that_has_lost_the_catalog() {
     publish(&member, JOURNEY).await;
     send(&member, signal("ann", "1", "t.start")).await;
     let consent = async || {
-        let request = v1::GetCustomerRequest {
-            customer: Some(key("ann")),
-            ..Default::default()
-        };
+        let request = v1::GetCustomerRequest { customer: Some(key("ann")), ..Default::default() };
         let customer = member.customers().get(request).await;
         customer.unwrap().into_inner().consent
     };
     assert_eq!(consent().await, Some(v1::CustomerConsent::default()));
 
     member.node.api.catalog.group().close().await;
-    until("consent is unknown", async || {
-        consent().await.is_none().then_some(())
-    })
-    .await;
+    until("consent is unknown", async || consent().await.is_none().then_some(())).await;
     member.node.stop().await;
 }

@@ -29,9 +29,7 @@ const MANY: usize = 100;
 fn noted(customer: &str, n: usize, kind: &str) -> v1::Signal {
     let note = char::from(b'a' + u8::try_from(n % 26).unwrap()).to_string();
     v1::Signal {
-        data: format!("{{\"note\": \"{}\"}}", note.repeat(NOTE))
-            .into_bytes()
-            .into(),
+        data: format!("{{\"note\": \"{}\"}}", note.repeat(NOTE)).into_bytes().into(),
         ..signal(customer, &n.to_string(), kind)
     }
 }
@@ -61,11 +59,7 @@ async fn a_page_is_no_larger_than_clients_take() {
             let page = page.into_inner();
             assert!(page.encoded_len() < MESSAGE, "{order:?}");
             for e in &page.executions {
-                assert!(
-                    found.insert(e.id.clone()),
-                    "{order:?}: {} comes twice",
-                    e.id
-                );
+                assert!(found.insert(e.id.clone()), "{order:?}: {} comes twice", e.id);
             }
             pages += 1;
             request.page_token = page.next_page_token;
@@ -106,9 +100,9 @@ async fn reflection_of_both_versions_lists_what_the_port_serves() {
     let channel = members[0].channel.clone();
     let asked = current::ServerReflectionRequest {
         host: String::new(),
-        message_request: Some(
-            current::server_reflection_request::MessageRequest::ListServices(String::new()),
-        ),
+        message_request: Some(current::server_reflection_request::MessageRequest::ListServices(
+            String::new(),
+        )),
     };
     let mut client =
         current::server_reflection_client::ServerReflectionClient::new(channel.clone());
@@ -122,9 +116,9 @@ async fn reflection_of_both_versions_lists_what_the_port_serves() {
     };
     let asked = v1alpha::ServerReflectionRequest {
         host: String::new(),
-        message_request: Some(
-            v1alpha::server_reflection_request::MessageRequest::ListServices(String::new()),
-        ),
+        message_request: Some(v1alpha::server_reflection_request::MessageRequest::ListServices(
+            String::new(),
+        )),
     };
     let mut client = v1alpha::server_reflection_client::ServerReflectionClient::new(channel);
     let answers = client.server_reflection_info(tokio_stream::once(asked));
@@ -136,10 +130,7 @@ async fn reflection_of_both_versions_lists_what_the_port_serves() {
         other => panic!("{other:?}"),
     };
     assert_eq!(listed, earlier);
-    let ours: Vec<&str> = listed
-        .iter()
-        .filter_map(|s| s.strip_prefix("sojourn.v1."))
-        .collect();
+    let ours: Vec<&str> = listed.iter().filter_map(|s| s.strip_prefix("sojourn.v1.")).collect();
     let served = [
         "Signals",
         "Executions",
@@ -159,10 +150,7 @@ async fn reflection_of_both_versions_lists_what_the_port_serves() {
     assert!(served.iter().all(|name| ours.contains(name)), "{ours:?}");
     // The schemas have other services too, such as those of the benchmarks and the peer port.
     let listed = listed.iter().filter(|name| name.starts_with("sojourn."));
-    assert_eq!(
-        listed.map(String::as_str).collect::<Vec<_>>(),
-        sojourn_proto::rpc::SERVICES
-    );
+    assert_eq!(listed.map(String::as_str).collect::<Vec<_>>(), sojourn_proto::rpc::SERVICES);
     assert!(!ours.contains(&"Echo"));
     stop(members).await;
 }
@@ -173,9 +161,7 @@ async fn probe(member: &Member, path: &str) -> u16 {
 }
 
 async fn health(member: &Member, service: &str) -> i32 {
-    let request = HealthCheckRequest {
-        service: service.to_owned(),
-    };
+    let request = HealthCheckRequest { service: service.to_owned() };
     let mut client = HealthClient::new(member.channel.clone());
     client.check(request).await.unwrap().into_inner().status
 }

@@ -4,10 +4,7 @@ use crate::support::*;
 use sojourn_proto::v1::{self, backups_client::BackupsClient};
 
 async fn status(member: &Member) -> v1::ClusterStatus {
-    let status = member
-        .cluster()
-        .get_status(v1::GetClusterStatusRequest {})
-        .await;
+    let status = member.cluster().get_status(v1::GetClusterStatusRequest {}).await;
     status.unwrap().into_inner()
 }
 
@@ -38,19 +35,11 @@ async fn until_all_report(members: &[Member], differ: bool) {
 async fn mark_with_outlier(members: &[Member], on_owner: bool) -> Result<(), tonic::Status> {
     until("a mark during which the owner stays", async || {
         let before = status(&members[0]).await.shards.remove(0);
-        let outlier = members
-            .iter()
-            .find(|m| (m.node.id == before.owner) == on_owner)?;
+        let outlier = members.iter().find(|m| (m.node.id == before.owner) == on_owner)?;
         tamper(outlier, 1);
-        let request = v1::MarkBackupRequest {
-            paused: false,
-            session: 1,
-            shard: Some(0),
-            history_after: 0,
-        };
-        let marked = BackupsClient::new(members[0].channel.clone())
-            .mark(request)
-            .await;
+        let request =
+            v1::MarkBackupRequest { paused: false, session: 1, shard: Some(0), history_after: 0 };
+        let marked = BackupsClient::new(members[0].channel.clone()).mark(request).await;
         tamper(outlier, 0);
         let after = status(&members[0]).await.shards.remove(0);
         let stayed = (before.owner, before.term) == (after.owner, after.term);
@@ -66,19 +55,13 @@ async fn differing_replicas_are_a_problem_until_a_comparison_succeeds() {
     assert!(!verify(&members[0]).await);
     until_all_report(&members, true).await;
     tamper(&members[2], 0);
-    until("equal replicas", async || {
-        verify(&members[1]).await.then_some(())
-    })
-    .await;
+    until("equal replicas", async || verify(&members[1]).await.then_some(())).await;
     until_all_report(&members, false).await;
 
     let marked = mark_with_outlier(&members, false).await;
     marked.expect("the majority is backed up");
     until_all_report(&members, true).await;
     let refusal = mark_with_outlier(&members, true).await.unwrap_err();
-    assert!(
-        refusal.message().contains("cluster transfer 0"),
-        "{refusal}"
-    );
+    assert!(refusal.message().contains("cluster transfer 0"), "{refusal}");
     stop(members).await;
 }

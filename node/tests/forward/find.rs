@@ -36,9 +36,7 @@ fn at(customer: i64, id: &str, kind: &str, time: i64) -> v1::Signal {
     v1::Signal {
         time: Some(time),
         data: format!("{{\"n\": {customer}}}").into_bytes().into(),
-        attributes: format!("{{\"plan\": \"p{}\"}}", customer % 2)
-            .into_bytes()
-            .into(),
+        attributes: format!("{{\"plan\": \"p{}\"}}", customer % 2).into_bytes().into(),
         ..signal(&format!("c{customer}"), id, kind)
     }
 }
@@ -114,10 +112,7 @@ async fn executions_are_ordered_both_ways_over_all_shards() {
     let wrong = [
         (
             "page_token",
-            v1::ListExecutionsRequest {
-                page_token: token,
-                ..ordered(By::Started, true)
-            },
+            v1::ListExecutionsRequest { page_token: token, ..ordered(By::Started, true) },
         ),
         ("descending", ordered(By::Unspecified, true)),
     ];
@@ -137,28 +132,14 @@ async fn a_count_is_as_long_as_its_list() {
     let filter = v1::ExecutionFilter::default;
     let cases: [(v1::ExecutionFilter, &dyn Fn(i64) -> bool); 9] = [
         (filter(), &|_| true),
+        (v1::ExecutionFilter { stages: vec!["second".into(), "done".into()], ..filter() }, &|n| {
+            n % 3 == 0 || n % 4 == 0
+        }),
         (
-            v1::ExecutionFilter {
-                stages: vec!["second".into(), "done".into()],
-                ..filter()
-            },
-            &|n| n % 3 == 0 || n % 4 == 0,
-        ),
-        (
-            v1::ExecutionFilter {
-                statuses: active(),
-                stages: vec!["second".into()],
-                ..filter()
-            },
+            v1::ExecutionFilter { statuses: active(), stages: vec!["second".into()], ..filter() },
             &|n| n % 3 == 0 && n % 4 != 0,
         ),
-        (
-            v1::ExecutionFilter {
-                outcomes: vec!["converted".into()],
-                ..filter()
-            },
-            &|n| n % 4 == 0,
-        ),
+        (v1::ExecutionFilter { outcomes: vec!["converted".into()], ..filter() }, &|n| n % 4 == 0),
         (
             v1::ExecutionFilter {
                 started: range(Some(base + 2 * HOUR), Some(base + 5 * HOUR)),
@@ -166,13 +147,7 @@ async fn a_count_is_as_long_as_its_list() {
             },
             &|n| (2..5).contains(&(n * 5 % CUSTOMERS)),
         ),
-        (
-            v1::ExecutionFilter {
-                due: range(None, None),
-                ..filter()
-            },
-            &|n| n % 3 != 0 && n % 4 != 0,
-        ),
+        (v1::ExecutionFilter { due: range(None, None), ..filter() }, &|n| n % 3 != 0 && n % 4 != 0),
         (
             v1::ExecutionFilter {
                 r#where: "vars.n > 6 && customer.plan == \"p1\"".into(),
@@ -180,20 +155,10 @@ async fn a_count_is_as_long_as_its_list() {
             },
             &|n| n > 6 && n % 2 == 1,
         ),
-        (
-            v1::ExecutionFilter {
-                customers: vec![key("c3"), key("c4")],
-                ..filter()
-            },
-            &|n| n == 3 || n == 4,
-        ),
-        (
-            v1::ExecutionFilter {
-                journeys: vec!["another".into()],
-                ..filter()
-            },
-            &|_| false,
-        ),
+        (v1::ExecutionFilter { customers: vec![key("c3"), key("c4")], ..filter() }, &|n| {
+            n == 3 || n == 4
+        }),
+        (v1::ExecutionFilter { journeys: vec!["another".into()], ..filter() }, &|_| false),
     ];
     for (filter, expected) in cases {
         let expected: Vec<i64> = (0..CUSTOMERS).filter(|n| expected(*n)).collect();
@@ -221,10 +186,7 @@ async fn a_count_is_as_long_as_its_list() {
     }
     for wrong in ["vars.n >", "signal.data.n == 1", "n > 1"] {
         let request = v1::CountExecutionsRequest {
-            filter: Some(v1::ExecutionFilter {
-                r#where: wrong.into(),
-                ..filter()
-            }),
+            filter: Some(v1::ExecutionFilter { r#where: wrong.into(), ..filter() }),
             ..Default::default()
         };
         let refused = members[1].executions().count(request).await.unwrap_err();
@@ -272,27 +234,18 @@ async fn customers_are_found_by_how_they_are_called() {
     let named = v1::Signal {
         identifiers: vec![
             key("c1"),
-            v1::Identifier {
-                name: "email".into(),
-                value: "Ada@example.com".into(),
-            },
+            v1::Identifier { name: "email".into(), value: "Ada@example.com".into() },
         ],
         ..signal("c1", "named", "t.nothing")
     };
     send(&members[0], named).await;
     for member in &members {
         let find = async |prefix: &str, limit| {
-            let request = v1::FindCustomersRequest {
-                prefix: prefix.into(),
-                limit,
-                ..Default::default()
-            };
+            let request =
+                v1::FindCustomersRequest { prefix: prefix.into(), limit, ..Default::default() };
             let found = member.customers().find(request).await.unwrap().into_inner();
             assert!(found.missing_shards.is_empty());
-            let keys = found
-                .customers
-                .iter()
-                .map(|c| c.identifiers[0].value.clone());
+            let keys = found.customers.iter().map(|c| c.identifiers[0].value.clone());
             (keys.collect::<Vec<_>>(), found.more)
         };
         for prefix in ["ada@", "ADA@exa", "email=ada"] {
@@ -304,20 +257,15 @@ async fn customers_are_found_by_how_they_are_called() {
         assert_eq!(find("id=c", 2).await, (first.to_vec(), true));
         assert_eq!(find("nobody", 0).await, (vec![], false));
 
-        let get = v1::GetCustomerRequest {
-            customer: Some(key("c4")),
-            ..Default::default()
-        };
+        let get = v1::GetCustomerRequest { customer: Some(key("c4")), ..Default::default() };
         let known = member.customers().get(get).await.unwrap().into_inner();
         assert_eq!(known.identifiers, [key("c4")]);
         let plan = known.attributes["plan"].value.clone().unwrap().kind;
         assert_eq!(plan, Some(v1::value::Kind::String("p0".into())));
         assert_eq!(known.runs.len(), 1);
         assert_eq!(known.runs[0].outcome.as_deref(), Some("converted"));
-        let stranger = v1::GetCustomerRequest {
-            customer: Some(key("stranger")),
-            ..Default::default()
-        };
+        let stranger =
+            v1::GetCustomerRequest { customer: Some(key("stranger")), ..Default::default() };
         let refused = member.customers().get(stranger).await.unwrap_err();
         assert_eq!(refused.code(), Code::NotFound);
     }

@@ -144,11 +144,7 @@ async fn only_own_pages_may_call_either_port() {
             // A client that is not a browser.
             &[],
             &[(origin, &own), (site, "same-origin")],
-            &[
-                (host, &named),
-                (origin, &named_origin),
-                (site, "same-origin"),
-            ],
+            &[(host, &named), (origin, &named_origin), (site, "same-origin")],
         ];
         for headers in admitted {
             let response = call(&http, to, headers).await;
@@ -166,11 +162,7 @@ async fn only_own_pages_may_call_either_port() {
             // A sandboxed page.
             &[(origin, "null"), (site, "cross-site")],
             // DNS rebinding.
-            &[
-                (host, "evil.example"),
-                (origin, "http://evil.example"),
-                (site, "same-origin"),
-            ],
+            &[(host, "evil.example"), (origin, "http://evil.example"), (site, "same-origin")],
             &[(host, "evil.example"), (site, "same-origin")],
         ];
         for headers in refused {

@@ -15,23 +15,14 @@ async fn start(
     extend: impl FnOnce(&mut Registry<'_>) + 'static,
 ) -> Member {
     let dir = tempfile::tempdir().unwrap();
-    let node = Node::start_extended(&config(&dir, join), extend)
-        .await
-        .unwrap();
+    let node = Node::start_extended(&config(&dir, join), extend).await.unwrap();
     let channel = channel(node.grpc);
-    Member {
-        node,
-        channel,
-        _dir: dir,
-    }
+    Member { node, channel, _dir: dir }
 }
 
 /// The problems of one kind in the status that `member` reports.
 async fn problems(member: &Member, kind: &str) -> Vec<v1::HealthProblem> {
-    let status = member
-        .cluster()
-        .get_status(v1::GetClusterStatusRequest::default())
-        .await;
+    let status = member.cluster().get_status(v1::GetClusterStatusRequest::default()).await;
     let mut problems = status.unwrap().into_inner().problems;
     problems.retain(|problem| problem.kind == kind);
     problems
@@ -69,10 +60,7 @@ async fn a_job_that_panics_is_named_and_runs_again() {
     );
     assert_eq!(problem.level(), v1::HealthLevel::Degraded);
 
-    until("the job runs again", async || {
-        (starts.load(Ordering::SeqCst) == 2).then_some(())
-    })
-    .await;
+    until("the job runs again", async || (starts.load(Ordering::SeqCst) == 2).then_some(())).await;
     let metrics = metrics(&second).await;
     for sample in [
         r#"sojourn_job_panics_total{name="fragile"} 1"#,
@@ -81,10 +69,7 @@ async fn a_job_that_panics_is_named_and_runs_again() {
         r#"sojourn_job_running{name="erasure_records"} 1"#,
         r#"sojourn_problems{kind="job_failed"} 1"#,
     ] {
-        assert!(
-            has(&metrics, sample),
-            "{sample} is missing from {metrics:#?}"
-        );
+        assert!(has(&metrics, sample), "{sample} is missing from {metrics:#?}");
     }
     crate::support::stop(vec![first, second]).await;
 }
@@ -102,10 +87,7 @@ async fn an_essential_job_that_panics_stops_the_node() {
     trigger.notify_one();
     let error = tokio::time::timeout(PATIENCE, member.node.failed()).await;
     let error = error.unwrap().to_string();
-    assert!(
-        error.starts_with("the background job vital panicked: its state is lost"),
-        "{error}"
-    );
+    assert!(error.starts_with("the background job vital panicked: its state is lost"), "{error}");
     member.node.stop().await;
 }
 
@@ -125,10 +107,7 @@ async fn a_replica_that_cannot_be_opened_is_reported_until_it_is() {
     assert!(has(&metrics(&member).await, "sojourn_replicas_failing 1"));
 
     until("the replica is open again", async || {
-        problems(&member, "replica_failed")
-            .await
-            .is_empty()
-            .then_some(())
+        problems(&member, "replica_failed").await.is_empty().then_some(())
     })
     .await;
     assert!(has(&metrics(&member).await, "sojourn_replicas_failing 0"));

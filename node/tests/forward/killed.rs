@@ -85,20 +85,10 @@ async fn what_a_killed_owner_left_unanswered_is_unknown_and_safe_to_send_again()
     for (number, signal) in signals.iter().enumerate() {
         let signal = signal.encode_to_vec().into();
         let number = number as u64;
-        tx.send(v1::StreamRequest {
-            number,
-            workspace: String::new(),
-            signal,
-        })
-        .unwrap();
+        tx.send(v1::StreamRequest { number, workspace: String::new(), signal }).unwrap();
     }
     let outgoing = tokio_stream::wrappers::UnboundedReceiverStream::new(rx);
-    let mut acks = member
-        .signals()
-        .stream(outgoing)
-        .await
-        .unwrap()
-        .into_inner();
+    let mut acks = member.signals().stream(outgoing).await.unwrap().into_inner();
     let mut receipts: HashMap<u64, v1::Receipt> = HashMap::new();
     let (mut unknown, mut nothing_done) = (0, 0);
     let mut answered = 0;
@@ -135,9 +125,7 @@ async fn what_a_killed_owner_left_unanswered_is_unknown_and_safe_to_send_again()
             }
         }
     };
-    tokio::time::timeout(PATIENCE, all)
-        .await
-        .expect("all answered");
+    tokio::time::timeout(PATIENCE, all).await.expect("all answered");
     assert!(unknown > 0, "nothing was under way when it was killed");
     assert!(nothing_done > 0, "nothing waited");
     // Each customer has at most one signal in flight.
@@ -149,18 +137,14 @@ async fn what_a_killed_owner_left_unanswered_is_unknown_and_safe_to_send_again()
     for (number, signal) in signals.iter().enumerate() {
         let receipt = send(&member, signal.clone()).await;
         if let Some(first) = receipts.get(&(number as u64)) {
-            assert!(
-                receipt.duplicate,
-                "signal {number} was acknowledged: {receipt:?}"
-            );
+            assert!(receipt.duplicate, "signal {number} was acknowledged: {receipt:?}");
             assert_eq!(receipt.decision, first.decision);
         }
     }
     for n in 0..CUSTOMERS {
         let went = timeline(&member, &format!("c{n}")).await;
-        let mut expected: Vec<String> = (0..EACH)
-            .map(|i| format!("s{}", i * CUSTOMERS + n))
-            .collect();
+        let mut expected: Vec<String> =
+            (0..EACH).map(|i| format!("s{}", i * CUSTOMERS + n)).collect();
         expected.push("start".into());
         expected.sort();
         let mut found = went.clone();

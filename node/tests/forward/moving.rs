@@ -19,33 +19,19 @@ async fn stream(
     acked: tokio::sync::mpsc::UnboundedSender<usize>,
 ) -> Vec<(String, String)> {
     let signals: Vec<v1::Signal> = (0..CUSTOMERS * EACH)
-        .map(|n| {
-            signal(
-                &format!("c{}", n % CUSTOMERS),
-                &format!("s{n:05}"),
-                "t.step",
-            )
-        })
+        .map(|n| signal(&format!("c{}", n % CUSTOMERS), &format!("s{n:05}"), "t.step"))
         .collect();
     let (tx, rx) = tokio::sync::mpsc::unbounded_channel();
-    let mut requests = signals
-        .iter()
-        .enumerate()
-        .map(|(number, signal)| v1::StreamRequest {
-            number: number as u64,
-            workspace: String::new(),
-            signal: signal.encode_to_vec().into(),
-        });
+    let mut requests = signals.iter().enumerate().map(|(number, signal)| v1::StreamRequest {
+        number: number as u64,
+        workspace: String::new(),
+        signal: signal.encode_to_vec().into(),
+    });
     for request in requests.by_ref().take(AT_ONCE) {
         tx.send(request).unwrap();
     }
     let outgoing = tokio_stream::wrappers::UnboundedReceiverStream::new(rx);
-    let mut acks = member
-        .signals()
-        .stream(outgoing)
-        .await
-        .unwrap()
-        .into_inner();
+    let mut acks = member.signals().stream(outgoing).await.unwrap().into_inner();
     let mut answers: BTreeMap<u64, v1::ItemResult> = BTreeMap::new();
     let all = async {
         while answers.len() < signals.len() {
@@ -59,18 +45,14 @@ async fn stream(
             }
         }
     };
-    tokio::time::timeout(PATIENCE, all)
-        .await
-        .expect("all answered");
-    let errors = answers
-        .into_iter()
-        .filter_map(|(number, result)| match result.result {
-            Some(v1::item_result::Result::Receipt(_)) => None,
-            Some(v1::item_result::Result::Error(error)) => {
-                Some((signals[number as usize].id.clone(), error.message))
-            }
-            None => Some((signals[number as usize].id.clone(), "nothing".into())),
-        });
+    tokio::time::timeout(PATIENCE, all).await.expect("all answered");
+    let errors = answers.into_iter().filter_map(|(number, result)| match result.result {
+        Some(v1::item_result::Result::Receipt(_)) => None,
+        Some(v1::item_result::Result::Error(error)) => {
+            Some((signals[number as usize].id.clone(), error.message))
+        }
+        None => Some((signals[number as usize].id.clone(), "nothing".into())),
+    });
     errors.collect()
 }
 
@@ -79,11 +61,7 @@ async fn signals_keep_their_order_while_their_owners_change() {
     let members = spread(3).await;
     publish(&members[1], JOURNEY).await;
     for n in 0..CUSTOMERS {
-        send(
-            &members[n % 3],
-            signal(&format!("c{n}"), "start", "t.start"),
-        )
-        .await;
+        send(&members[n % 3], signal(&format!("c{n}"), "start", "t.start")).await;
     }
     let (acked, mut progress) = tokio::sync::mpsc::unbounded_channel();
     let moves = async {
@@ -99,11 +77,7 @@ async fn signals_keep_their_order_while_their_owners_change() {
                 // A node may refuse the transfer, in which case the next round retries.
                 let _ = members[1]
                     .cluster()
-                    .transfer(v1::TransferRequest {
-                        shard: shard.into(),
-                        to,
-                        actor: "test".into(),
-                    })
+                    .transfer(v1::TransferRequest { shard: shard.into(), to, actor: "test".into() })
                     .await;
             }
         }
@@ -144,10 +118,7 @@ async fn an_owner_that_leaves_is_not_noticed_at_another_node() {
             assert_eq!(went.len(), EACH + 1, "{went:?}");
             let stale = v1::GetExecutionRequest {
                 execution: Some(reference(&who)),
-                options: Some(v1::ReadOptions {
-                    stale: true,
-                    at_least: None,
-                }),
+                options: Some(v1::ReadOptions { stale: true, at_least: None }),
             };
             let shown = member.executions().get(stale).await.unwrap().into_inner();
             assert!((0..10_000).contains(&shown.age_ms), "{} ms", shown.age_ms);
@@ -156,34 +127,18 @@ async fn an_owner_that_leaves_is_not_noticed_at_another_node() {
         let receipt = send(&members[0], signal(&who, "last", "t.end")).await;
         let get = v1::GetExecutionRequest {
             execution: Some(reference(&who)),
-            options: Some(v1::ReadOptions {
-                stale: false,
-                at_least: receipt.position,
-            }),
+            options: Some(v1::ReadOptions { stale: false, at_least: receipt.position }),
         };
         let shown = members[1].executions().get(get).await.unwrap().into_inner();
-        assert_eq!(
-            shown.execution.unwrap().status,
-            v1::Status::Completed as i32
-        );
+        assert_eq!(shown.execution.unwrap().status, v1::Status::Completed as i32);
         assert!(shown.position.unwrap().index >= receipt.position.unwrap().index);
     }
-    let report = v1::ReportRequest {
-        journey: "line".into(),
-        ..Default::default()
-    };
+    let report = v1::ReportRequest { journey: "line".into(), ..Default::default() };
     let mut reports = Vec::new();
     for member in &members {
         reports.push(
             until("a report", async || {
-                Some(
-                    member
-                        .journeys()
-                        .report(report.clone())
-                        .await
-                        .ok()?
-                        .into_inner(),
-                )
+                Some(member.journeys().report(report.clone()).await.ok()?.into_inner())
             })
             .await,
         );

@@ -25,27 +25,17 @@ tests:
 ";
 
 fn publishing(text: &str) -> v1::PublishRequest {
-    v1::PublishRequest {
-        text: text.into(),
-        actor: "ann".into(),
-        ..Default::default()
-    }
+    v1::PublishRequest { text: text.into(), actor: "ann".into(), ..Default::default() }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_text_is_tried_without_being_published() {
     let members = cluster(1).await;
     let mut client = members[0].journeys();
-    let request = v1::TryRequest {
-        text: JOURNEY.into(),
-        tests: TESTS.into(),
-        ..Default::default()
-    };
+    let request =
+        v1::TryRequest { text: JOURNEY.into(), tests: TESTS.into(), ..Default::default() };
     let tried = client.r#try(request.clone()).await.unwrap().into_inner();
-    assert!(
-        tried.problems.is_empty() && tried.test_problems.is_empty(),
-        "{tried:?}"
-    );
+    assert!(tried.problems.is_empty() && tried.test_problems.is_empty(), "{tried:?}");
     assert!(!tried.passed);
     let steps = &tried.tests[0].steps;
     let receipts: Vec<&str> = steps.iter().map(|s| s.receipt.as_str()).collect();
@@ -54,10 +44,7 @@ async fn a_text_is_tried_without_being_published() {
     let stages: Vec<String> = steps.iter().map(stage).collect();
     assert_eq!(stages, ["even", "odd", "even", "done"]);
     assert_eq!(steps[1].failures, ["stage: expected `even`, found `odd`"]);
-    assert_eq!(
-        (steps[1].line, steps[1].at - steps[0].at),
-        (8, 3_600_000_000)
-    );
+    assert_eq!((steps[1].line, steps[1].at - steps[0].at), (8, 3_600_000_000));
     let execution = steps[0].why.clone().unwrap().execution.unwrap();
     let three = v1::value::Kind::Int64(3);
     assert_eq!(execution.variables["n"].kind, Some(three));
@@ -73,23 +60,15 @@ async fn a_text_is_tried_without_being_published() {
     assert_eq!(next(&steps[0]), ["t.step", "t.end"]);
     assert_eq!(next(&steps[3]), Vec::<String>::new());
     // The returned test file passes.
-    let again = v1::TryRequest {
-        tests: tried.as_test.clone(),
-        ..request.clone()
-    };
+    let again = v1::TryRequest { tests: tried.as_test.clone(), ..request.clone() };
     let again = client.r#try(again).await.unwrap().into_inner();
     assert!(again.passed, "{}\n{again:?}", tried.as_test);
     // Problems have positions in both the journey and the test file.
-    let wrong = v1::TryRequest {
-        tests: TESTS.replace("signal: t.end", "signl: t.end"),
-        ..request.clone()
-    };
+    let wrong =
+        v1::TryRequest { tests: TESTS.replace("signal: t.end", "signl: t.end"), ..request.clone() };
     let wrong = client.r#try(wrong).await.unwrap().into_inner();
     assert_eq!(wrong.test_problems[0].line, 12, "{wrong:?}");
-    let wrong = v1::TryRequest {
-        text: JOURNEY.replace("to: odd", "to: od"),
-        ..request
-    };
+    let wrong = v1::TryRequest { text: JOURNEY.replace("to: odd", "to: od"), ..request };
     let wrong = client.r#try(wrong).await.unwrap().into_inner();
     assert_eq!(wrong.problems[0].line, 9, "{wrong:?}");
     assert!(wrong.tests.is_empty() && !wrong.passed);
@@ -103,21 +82,16 @@ async fn a_publish_is_planned_and_refused_when_another_was_faster() {
     let members = cluster(2).await;
     let mut client = members[1].journeys();
     let plan = async |text: &str| {
-        let request = v1::PlanPublishRequest {
-            text: text.into(),
-            ..Default::default()
-        };
+        let request = v1::PlanPublishRequest { text: text.into(), ..Default::default() };
         let mut client = members[1].journeys();
         client.plan_publish(request).await.unwrap().into_inner()
     };
     let first = plan(JOURNEY).await;
     assert_eq!((first.version, first.live_version, first.inside), (1, 0, 0));
     publish(&members[0], JOURNEY).await;
-    for (customer, kinds) in [
-        ("a", &["t.start"][..]),
-        ("b", &["t.start", "t.step"]),
-        ("c", &["t.start", "t.end"]),
-    ] {
+    for (customer, kinds) in
+        [("a", &["t.start"][..]), ("b", &["t.start", "t.step"]), ("c", &["t.start", "t.end"])]
+    {
         for kind in kinds {
             send(&members[0], signal(customer, kind, kind)).await;
         }
@@ -125,30 +99,18 @@ async fn a_publish_is_planned_and_refused_when_another_was_faster() {
     let text = JOURNEY.replace("{ to: even, on: t.step }", "{ to: even, after: 2d }");
     let planned = plan(&text).await;
     assert!(planned.valid && !planned.unchanged);
-    assert_eq!(
-        (planned.version, planned.live_version, planned.inside),
-        (2, 1, 2)
-    );
-    let stages: Vec<(&str, i32, u64)> = planned
-        .stages
-        .iter()
-        .map(|s| (s.stage.as_str(), s.change, s.inside))
-        .collect();
+    assert_eq!((planned.version, planned.live_version, planned.inside), (2, 1, 2));
+    let stages: Vec<(&str, i32, u64)> =
+        planned.stages.iter().map(|s| (s.stage.as_str(), s.change, s.inside)).collect();
     let changed = v1::ChangeKind::Changed as i32;
-    assert_eq!(
-        stages,
-        [("even", 0, 1), ("odd", changed, 1), ("done", 0, 0)]
-    );
+    assert_eq!(stages, [("even", 0, 1), ("odd", changed, 1), ("done", 0, 0)]);
     assert_eq!(
         planned.summary,
         "2 customers are in the journey and stay on version 1; customers who enter from now on get version 2"
     );
     let change = &planned.stages[1].changes[0];
     assert_eq!(change.text, "transition 1: after 2d (was: on t.step)");
-    assert!(
-        change.place.starts_with("stage/odd/transition/"),
-        "{change:?}"
-    );
+    assert!(change.place.starts_with("stage/odd/transition/"), "{change:?}");
     assert_eq!(plan("journey: [").await.problems.len(), 1);
     // somebody else publishes in between
     let other = JOURNEY.replace("converted", "bought");
@@ -163,10 +125,8 @@ async fn a_publish_is_planned_and_refused_when_another_was_faster() {
     assert_eq!(refused.code(), Code::FailedPrecondition);
     let reason = refused.get_details_error_info().unwrap().reason;
     assert_eq!(reason, "other_live", "{refused}");
-    let request = v1::PublishRequest {
-        expected_live: Some(plan(&text).await.live_version),
-        ..request
-    };
+    let request =
+        v1::PublishRequest { expected_live: Some(plan(&text).await.live_version), ..request };
     let published = client.publish(request.clone()).await.unwrap().into_inner();
     assert_eq!((published.version, published.unchanged), (3, false));
     // A retry after a lost response is not a conflict.
@@ -175,10 +135,7 @@ async fn a_publish_is_planned_and_refused_when_another_was_faster() {
     for member in &members {
         until("the note is on every node", async || {
             let mut client = member.journeys();
-            let get = v1::GetJourneyRequest {
-                journey: "line".into(),
-                ..Default::default()
-            };
+            let get = v1::GetJourneyRequest { journey: "line".into(), ..Default::default() };
             let found = client.get(get).await.ok()?.into_inner();
             let versions = found.journey?.versions;
             let notes: Vec<&str> = versions.iter().map(|v| v.note.as_str()).collect();
@@ -200,10 +157,7 @@ fn draft(text: &str, revision: u64, actor: &str) -> v1::PutDraftRequest {
 }
 
 async fn drafted(client: &mut JourneysClient<tonic::transport::Channel>) -> Option<v1::Draft> {
-    let get = v1::GetDraftRequest {
-        journey: "line".into(),
-        ..Default::default()
-    };
+    let get = v1::GetDraftRequest { journey: "line".into(), ..Default::default() };
     client.get_draft(get).await.unwrap().into_inner().draft
 }
 
@@ -247,18 +201,11 @@ async fn nobody_overwrites_what_another_has_saved() {
     // A recreated draft never reuses the old revision.
     let third = put(draft("journey: new", 0, "ann")).await.draft.unwrap();
     assert!(third.revision > second.revision);
-    assert!(
-        !put(draft("journey: line", second.revision, "bob"))
-            .await
-            .saved
-    );
+    assert!(!put(draft("journey: line", second.revision, "bob")).await.saved);
     let large = draft(&"x".repeat((1 << 20) + 1), third.revision, "ann");
     let refused = client.put_draft(large).await.unwrap_err();
     assert_eq!(refused.code(), Code::InvalidArgument);
-    let named = v1::PutDraftRequest {
-        journey: "No Name".into(),
-        ..draft("", 0, "ann")
-    };
+    let named = v1::PutDraftRequest { journey: "No Name".into(), ..draft("", 0, "ann") };
     let refused = client.put_draft(named).await.unwrap_err();
     assert_eq!(refused.code(), Code::InvalidArgument);
     stop(members).await;
@@ -312,27 +259,14 @@ async fn recorded_signals_are_run_through_both_texts() {
     let odd = "      - { to: even, on: t.step }\n      - { to: done, on: t.end }\n";
     let text = JOURNEY.replace(odd, "      - { to: even, on: t.step }\n");
     assert_ne!(text, JOURNEY);
-    let request = v1::ReplayRequest {
-        text,
-        ..Default::default()
-    };
+    let request = v1::ReplayRequest { text, ..Default::default() };
     let mut client = members[1].journeys();
     let answer = client.replay(request.clone()).await.unwrap().into_inner();
-    assert_eq!(
-        (answer.customers, answer.signals, answer.more),
-        (12, 32, false),
-        "{answer:?}"
-    );
+    assert_eq!((answer.customers, answer.signals, answer.more), (12, 32, false), "{answer:?}");
     let (live, text) = (answer.live.unwrap(), answer.text.unwrap());
     let here = |r: &v1::ReplayReport| r.stages.iter().map(|s| s.here).collect::<Vec<_>>();
-    assert_eq!(
-        (live.started, live.active, here(&live)),
-        (12, 4, vec![0, 4, 0])
-    );
-    assert_eq!(
-        (text.started, text.active, here(&text)),
-        (12, 12, vec![0, 12, 0])
-    );
+    assert_eq!((live.started, live.active, here(&live)), (12, 4, vec![0, 4, 0]));
+    assert_eq!((text.started, text.active, here(&text)), (12, 12, vec![0, 12, 0]));
     assert_eq!(live.outcomes[0].count, 8);
     assert_eq!((answer.differ, answer.differences.len()), (8, 8));
     let first = &answer.differences[0];
@@ -341,17 +275,11 @@ async fn recorded_signals_are_run_through_both_texts() {
     assert_eq!(first.text.as_ref().unwrap().stage, "odd");
     assert_eq!(answer.left_out.len(), 1);
     assert_eq!(answer.left_out[0].example, Some(key("c00")));
-    let few = v1::ReplayRequest {
-        limit: 5,
-        ..request
-    };
+    let few = v1::ReplayRequest { limit: 5, ..request };
     let few = client.replay(few).await.unwrap().into_inner();
     assert!(few.more && (1..=5).contains(&few.customers), "{few:?}");
     // nobody was moved
-    let get = v1::GetExecutionRequest {
-        execution: Some(reference("c01")),
-        ..Default::default()
-    };
+    let get = v1::GetExecutionRequest { execution: Some(reference("c01")), ..Default::default() };
     let got = members[0].executions().get(get).await.unwrap().into_inner();
     assert_eq!(got.execution.unwrap().stage, "done");
     stop(members).await;
@@ -383,26 +311,14 @@ async fn the_commands_do_the_same() {
     assert!(data.contains("saved by ann"), "{data}");
     let (exit, _, talk) = run(&["draft", "put", &two, "--actor", "bob"], &server).await;
     assert_eq!(exit, Exit::No);
-    assert!(
-        talk.contains("not saved") && talk.contains("--revision"),
-        "{talk}"
-    );
+    assert!(talk.contains("not saved") && talk.contains("--revision"), "{talk}");
     let (_, data, _) = run(&["draft", "show", "line"], &server).await;
     assert_eq!(data.trim_end(), JOURNEY.trim_end());
     let (_, data, _) = run(&["draft", "list", "--json"], &server).await;
     assert!(data.contains("\"base_version\": 0"), "{data}");
     let (exit, ..) = run(&["draft", "delete", "line"], &server).await;
     assert_eq!(exit, Exit::Done);
-    let words = [
-        "publish",
-        &one,
-        "--expected-live",
-        "0",
-        "--note",
-        "first",
-        "--tests",
-        &tests,
-    ];
+    let words = ["publish", &one, "--expected-live", "0", "--note", "first", "--tests", &tests];
     let (exit, _, talk) = run(&words, &server).await;
     assert_eq!(exit, Exit::Done, "{talk}");
     let (_, data, _) = run(&["show", "line", "--tests"], &server).await;
@@ -423,9 +339,6 @@ async fn the_commands_do_the_same() {
     assert!(talk.contains("version 1 of journey line is live"), "{talk}");
     let (exit, data, talk) = run(&["replay", &two], &server).await;
     assert_eq!(exit, Exit::Done, "{talk}");
-    assert!(
-        data.contains("id=c1: done (completed as converted) -> even (active)"),
-        "{data}"
-    );
+    assert!(data.contains("id=c1: done (completed as converted) -> even (active)"), "{data}");
     stop(members).await;
 }

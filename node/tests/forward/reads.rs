@@ -32,19 +32,13 @@ async fn every_read_answers_through_another_node_as_at_the_owner() {
     };
     for n in 0..6 {
         let who = format!("c{n}");
-        let get = v1::GetExecutionRequest {
-            execution: Some(reference(&who)),
-            options: None,
-        };
+        let get = v1::GetExecutionRequest { execution: Some(reference(&who)), options: None };
         let timeline = v1::TimelineRequest {
             execution: Some(reference(&who)),
             page_size: 1,
             ..Default::default()
         };
-        let why = v1::WhyRequest {
-            execution: Some(reference(&who)),
-            options: None,
-        };
+        let why = v1::WhyRequest { execution: Some(reference(&who)), options: None };
         let receipt = v1::GetReceiptRequest {
             customer: Some(key(&who)),
             source: "test".into(),
@@ -56,17 +50,9 @@ async fn every_read_answers_through_another_node_as_at_the_owner() {
             let mut client = member.executions();
             answers.push((
                 client.get(get.clone()).await.unwrap().into_inner(),
-                client
-                    .timeline(timeline.clone())
-                    .await
-                    .unwrap()
-                    .into_inner(),
+                client.timeline(timeline.clone()).await.unwrap().into_inner(),
                 client.why(why.clone()).await.unwrap().into_inner(),
-                client
-                    .get_receipt(receipt.clone())
-                    .await
-                    .unwrap()
-                    .into_inner(),
+                client.get_receipt(receipt.clone()).await.unwrap().into_inner(),
             ));
         }
         assert_eq!(answers[0], answers[1]);
@@ -82,16 +68,10 @@ async fn every_read_answers_through_another_node_as_at_the_owner() {
         let there = second.executions().timeline(next).await.unwrap();
         assert_eq!(here.into_inner(), there.into_inner());
     }
-    let nobody = v1::GetExecutionRequest {
-        execution: Some(reference("nobody")),
-        options: None,
-    };
+    let nobody = v1::GetExecutionRequest { execution: Some(reference("nobody")), options: None };
     let here = first.executions().get(nobody.clone()).await.unwrap_err();
     let there = second.executions().get(nobody).await.unwrap_err();
-    assert_eq!(
-        (here.code(), here.message()),
-        (there.code(), there.message())
-    );
+    assert_eq!((here.code(), here.message()), (there.code(), there.message()));
     assert_eq!(there.code(), tonic::Code::NotFound);
     stop(members).await;
 }
@@ -109,12 +89,7 @@ async fn pages_begin_at_one_node_and_end_at_another() {
                 ..Default::default()
             };
             let member = &members[(first + pages) % 2];
-            let page = member
-                .executions()
-                .list(request)
-                .await
-                .unwrap()
-                .into_inner();
+            let page = member.executions().list(request).await.unwrap().into_inner();
             assert!(page.executions.len() <= 7);
             ids.extend(page.executions.into_iter().map(|e| e.id));
             token = page.next_page_token;
@@ -129,11 +104,8 @@ async fn pages_begin_at_one_node_and_end_at_another() {
 
         let (mut found, mut token, mut pages) = (Vec::new(), String::new(), 0);
         loop {
-            let request = v1::ListUnmatchedRequest {
-                page_size: 7,
-                page_token: token,
-                ..Default::default()
-            };
+            let request =
+                v1::ListUnmatchedRequest { page_size: 7, page_token: token, ..Default::default() };
             let member = &members[(first + pages) % 2];
             let page = member.signals().list_unmatched(request).await.unwrap();
             let page = page.into_inner();
@@ -164,10 +136,7 @@ async fn pages_begin_at_one_node_and_end_at_another() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn reports_are_equal_at_every_node() {
     let members = filled().await;
-    let request = v1::ReportRequest {
-        journey: "line".into(),
-        ..Default::default()
-    };
+    let request = v1::ReportRequest { journey: "line".into(), ..Default::default() };
     let here = members[0].journeys().report(request.clone()).await.unwrap();
     // a node knows the journey when the catalog has reached it
     let there = until("the journey at the other node", async || {
@@ -193,16 +162,10 @@ async fn every_replica_explains_what_was_published_after_it_was_opened() {
     for member in &members {
         let request = v1::WhyRequest {
             execution: Some(reference("c1")),
-            options: Some(v1::ReadOptions {
-                stale: true,
-                ..Default::default()
-            }),
+            options: Some(v1::ReadOptions { stale: true, ..Default::default() }),
         };
         // A follower has the data once it catches up.
-        until("an explanation", async || {
-            member.executions().why(request.clone()).await.ok()
-        })
-        .await;
+        until("an explanation", async || member.executions().why(request.clone()).await.ok()).await;
     }
     stop(members).await;
 }
@@ -231,16 +194,8 @@ async fn a_command_through_another_node_is_done_once() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_watch_through_another_node_sees_what_happens() {
     let members = filled().await;
-    let request = v1::WatchRequest {
-        customer: Some(key("c1")),
-        ..Default::default()
-    };
-    let mut watch = members[1]
-        .executions()
-        .watch(request)
-        .await
-        .unwrap()
-        .into_inner();
+    let request = v1::WatchRequest { customer: Some(key("c1")), ..Default::default() };
+    let mut watch = members[1].executions().watch(request).await.unwrap().into_inner();
     let first = watch.message().await.unwrap().unwrap().what;
     assert!(matches!(first, Some(What::Started(_))), "{first:?}");
     send(&members[0], signal("c2", "d", "t.step")).await;

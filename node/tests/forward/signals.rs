@@ -37,10 +37,7 @@ async fn a_node_that_stops_answers_what_its_streams_took_and_ends_them() {
     let mut stopping = Some(member);
     let mut stopped = None;
     let ended = loop {
-        match tokio::time::timeout(PATIENCE, acks.message())
-            .await
-            .unwrap()
-        {
+        match tokio::time::timeout(PATIENCE, acks.message()).await.unwrap() {
             Ok(Some(response)) => {
                 for _ in response.acks {
                     step(next);
@@ -78,10 +75,7 @@ async fn a_signal_through_each_node_is_applied_once() {
         }
         for member in &members {
             let again = send(member, signal(&who, "b", "t.step")).await;
-            let first = v1::Receipt {
-                duplicate: true,
-                ..receipts[1].clone()
-            };
+            let first = v1::Receipt { duplicate: true, ..receipts[1].clone() };
             assert_eq!(again, first);
         }
         assert_eq!(timeline(&members[0], &who).await, ["a", "b"]);
@@ -102,12 +96,7 @@ async fn stream(member: &Member, signals: Vec<v1::Signal>) -> BTreeMap<u64, v1::
         tx.send(request).unwrap();
     }
     let outgoing = tokio_stream::wrappers::UnboundedReceiverStream::new(rx);
-    let mut acks = member
-        .signals()
-        .stream(outgoing)
-        .await
-        .unwrap()
-        .into_inner();
+    let mut acks = member.signals().stream(outgoing).await.unwrap().into_inner();
     let mut answers = BTreeMap::new();
     let all = async {
         while answers.len() < many {
@@ -118,9 +107,7 @@ async fn stream(member: &Member, signals: Vec<v1::Signal>) -> BTreeMap<u64, v1::
             }
         }
     };
-    tokio::time::timeout(PATIENCE, all)
-        .await
-        .expect("all answered");
+    tokio::time::timeout(PATIENCE, all).await.expect("all answered");
     answers
 }
 
@@ -157,14 +144,10 @@ async fn the_order_of_one_customer_is_kept_through_a_node_that_does_not_own_them
 async fn a_batch_through_another_node_answers_each_item_and_bad_ones_do_not_hop() {
     let members = cluster(2).await;
     publish(&members[0], JOURNEY).await;
-    let mut signals: Vec<v1::Signal> = (0..60)
-        .map(|n| signal(&format!("c{}", n % 20), &format!("s{n}"), "t.start"))
-        .collect();
+    let mut signals: Vec<v1::Signal> =
+        (0..60).map(|n| signal(&format!("c{}", n % 20), &format!("s{n}"), "t.start")).collect();
     signals.push(signal("bad", "x", "not a type"));
-    let request = v1::SendBatchRequest {
-        workspace: String::new(),
-        signals,
-    };
+    let request = v1::SendBatchRequest { workspace: String::new(), signals };
     let results = members[1].signals().send_batch(request).await.unwrap();
     let results = results.into_inner().results;
     let moved: HashSet<_> = results[..60].iter().map(|r| &receipt(r).decision).collect();
@@ -199,11 +182,7 @@ async fn a_forwarded_call_is_not_forwarded_again_and_only_nodes_may_say_that_it_
     assert_eq!(info.reason, "not_owner");
     assert_eq!(info.metadata["owner"], members[0].node.id.to_string());
     assert_eq!(info.metadata["address"], members[0].node.grpc.to_string());
-    assert!(
-        details
-            .retry_info()
-            .is_some_and(|r| r.retry_delay.is_some())
-    );
+    assert!(details.retry_info().is_some_and(|r| r.retry_delay.is_some()));
     assert_eq!(timeline(&members[0], "ann").await, ["a"]);
     // a program that was given the wrong port
     let plain = peer.send(sending(signal("ann", "c", "t.step"))).await;

@@ -70,11 +70,7 @@ impl Member {
         let mut config = config(&dir, join);
         config.cluster.rebalance = rebalance;
         let node = Node::start(&config).await.unwrap();
-        Member {
-            channel: channel(node.grpc),
-            node,
-            _dir: dir,
-        }
+        Member { channel: channel(node.grpc), node, _dir: dir }
     }
 
     pub fn signals(&self) -> SignalsClient<Channel> {
@@ -115,9 +111,7 @@ pub async fn spread(nodes: usize) -> Vec<Member> {
         let mut client = members[0].cluster();
         let status = client.get_status(v1::GetClusterStatusRequest {});
         let status = status.await.ok()?.into_inner();
-        let done = status
-            .change
-            .is_none_or(|c| c.state() != v1::ChangeState::Running);
+        let done = status.change.is_none_or(|c| c.state() != v1::ChangeState::Running);
         let spread =
             |s: &v1::ShardStatus| s.owner > 0 && s.voters.len() == 3 && s.learners.is_empty();
         (done && status.shards.len() == usize::from(SHARDS) && status.shards.iter().all(spread))
@@ -149,19 +143,11 @@ pub async fn publish(member: &Member, text: &str) -> v1::PublishResponse {
         actor: "test".into(),
         ..Default::default()
     };
-    member
-        .journeys()
-        .publish(request)
-        .await
-        .unwrap()
-        .into_inner()
+    member.journeys().publish(request).await.unwrap().into_inner()
 }
 
 pub fn key(customer: &str) -> v1::Identifier {
-    v1::Identifier {
-        name: "id".into(),
-        value: customer.into(),
-    }
+    v1::Identifier { name: "id".into(), value: customer.into() }
 }
 
 pub fn signal(customer: &str, id: &str, kind: &str) -> v1::Signal {
@@ -175,10 +161,7 @@ pub fn signal(customer: &str, id: &str, kind: &str) -> v1::Signal {
 }
 
 pub fn sending(signal: v1::Signal) -> v1::SendRequest {
-    v1::SendRequest {
-        workspace: String::new(),
-        signal: Some(signal),
-    }
+    v1::SendRequest { workspace: String::new(), signal: Some(signal) }
 }
 
 /// Sends a signal and returns its receipt.
@@ -188,11 +171,7 @@ pub async fn send(member: &Member, signal: v1::Signal) -> v1::Receipt {
 }
 
 pub fn reference(customer: &str) -> v1::ExecutionRef {
-    v1::ExecutionRef {
-        customer: Some(key(customer)),
-        journey: "line".into(),
-        ..Default::default()
-    }
+    v1::ExecutionRef { customer: Some(key(customer)), journey: "line".into(), ..Default::default() }
 }
 
 /// The ids of the signals of a customer, in the order in which they were decided.

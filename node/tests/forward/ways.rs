@@ -16,11 +16,7 @@ stages:
 
 /// The place, manual flag and count of each transition in the only flow.
 async fn ways(member: &Member, version: u32) -> Vec<(String, bool, u64)> {
-    let request = v1::ReportRequest {
-        journey: "line".into(),
-        version,
-        ..Default::default()
-    };
+    let request = v1::ReportRequest { journey: "line".into(), version, ..Default::default() };
     let report = member.journeys().report(request).await;
     let mut flows = report.unwrap().into_inner().flows;
     assert_eq!(flows.len(), 1, "{flows:?}");

@@ -28,19 +28,12 @@ impl World {
     /// Every node is asked to begin the cluster.
     async fn begin(seed: u64) -> World {
         let net = Net::new(seed);
-        let seeds: Vec<String> = (1..=3 + net.below(3))
-            .map(|n| format!("first-{n}"))
-            .collect();
+        let seeds: Vec<String> = (1..=3 + net.below(3)).map(|n| format!("first-{n}")).collect();
         let answers = futures::future::join_all(
-            seeds
-                .iter()
-                .map(|address| net.found(address, &seeds, 2_000)),
+            seeds.iter().map(|address| net.found(address, &seeds, 2_000)),
         )
         .await;
-        assert!(
-            answers.iter().flatten().count() <= 1,
-            "seed {seed}: two clusters were begun"
-        );
+        assert!(answers.iter().flatten().count() <= 1, "seed {seed}: two clusters were begun");
         let folder = Folder {
             cluster: "first".into(),
             listed: (1..).zip(seeds.iter().cloned().map(Some)).collect(),
@@ -49,23 +42,10 @@ impl World {
         let nodes = (1..)
             .zip(&seeds)
             .map(|(node, address)| {
-                net.start(
-                    Folder {
-                        node,
-                        ..folder.clone()
-                    },
-                    address,
-                    seeds.clone(),
-                )
+                net.start(Folder { node, ..folder.clone() }, address, seeds.clone())
             })
             .collect();
-        World {
-            net,
-            nodes,
-            seeds,
-            copies: Vec::new(),
-            story: format!("seed {seed}"),
-        }
+        World { net, nodes, seeds, copies: Vec::new(), story: format!("seed {seed}") }
     }
 
     fn below(&self, bound: usize) -> usize {
@@ -108,10 +88,7 @@ impl World {
                     other.address
                 );
                 let id = other.folder.lock().node;
-                node.folder
-                    .lock()
-                    .listed
-                    .insert(id, Some(other.address.clone()));
+                node.folder.lock().listed.insert(id, Some(other.address.clone()));
             }
         }
     }
@@ -121,11 +98,8 @@ impl World {
         let moves = self.below(self.nodes.len());
         for _ in 0..=self.below(6) {
             let place = self.below(self.nodes.len());
-            let address = if place == moves {
-                self.new_address()
-            } else {
-                self.nodes[place].address.clone()
-            };
+            let address =
+                if place == moves { self.new_address() } else { self.nodes[place].address.clone() };
             self.restart(place, address).await;
             self.net.wait_up_to(500).await;
         }
@@ -139,11 +113,8 @@ impl World {
             node.kill();
             free.push(self.new_address());
         }
-        let new: Vec<String> = self
-            .nodes
-            .iter()
-            .map(|_| free.swap_remove(self.below(free.len())))
-            .collect();
+        let new: Vec<String> =
+            self.nodes.iter().map(|_| free.swap_remove(self.below(free.len()))).collect();
         self.seeds = vec![new[self.below(new.len())].clone()];
         for (place, address) in new.into_iter().enumerate() {
             self.restart(place, address).await;
@@ -153,15 +124,9 @@ impl World {
     /// Copies of some folders are started beside the cluster, or one in the place of its node.
     async fn start_copies(&mut self) {
         let in_place = self.below(2) == 0;
-        self.story += if in_place {
-            ", a copy in place"
-        } else {
-            ", copies"
-        };
-        let (folders, place) = (
-            &self.copies[self.below(self.copies.len())],
-            self.below(self.nodes.len()),
-        );
+        self.story += if in_place { ", a copy in place" } else { ", copies" };
+        let (folders, place) =
+            (&self.copies[self.below(self.copies.len())], self.below(self.nodes.len()));
         let addresses: Vec<String> = if in_place {
             self.nodes[place].kill();
             vec![self.nodes[place].address.clone()]
@@ -176,10 +141,8 @@ impl World {
         tokio::time::sleep(SETTLED_AFTER).await;
         for copy in copies {
             let admissions = self.net.admissions.lock();
-            let admitted = self
-                .nodes
-                .iter()
-                .any(|node| admissions.contains(&(node.start, copy.start)));
+            let admitted =
+                self.nodes.iter().any(|node| admissions.contains(&(node.start, copy.start)));
             assert!(!admitted, "{}: a copy was admitted", self.story);
             assert!(!copy.runs(), "{}: a copy still runs", self.story);
         }
@@ -191,26 +154,16 @@ impl World {
     /// A node starts with `--bootstrap` on an empty folder, while the others run or before they do. Then it joins as a new node.
     async fn lose_disk(&mut self) {
         let alone = self.below(2) == 0;
-        self.story += if alone {
-            ", a disk lost in an outage"
-        } else {
-            ", a disk lost"
-        };
+        self.story += if alone { ", a disk lost in an outage" } else { ", a disk lost" };
         let lost = self.nodes.remove(self.below(self.nodes.len()));
         let old = lost.kill();
         if alone {
             self.nodes.iter().for_each(|node| drop(node.kill()));
         }
         let seeds = &self.seeds.clone()[..self.below(2)];
-        let begins = !matches!(
-            self.net.found(&lost.address, seeds, 1).await,
-            Err(Obstacle::Cluster(_))
-        );
-        assert!(
-            alone || !begins,
-            "{}: a second cluster was begun",
-            self.story
-        );
+        let begins =
+            !matches!(self.net.found(&lost.address, seeds, 1).await, Err(Obstacle::Cluster(_)));
+        assert!(alone || !begins, "{}: a second cluster was begun", self.story);
         if alone {
             let folder = Folder {
                 cluster: "second".into(),
@@ -223,21 +176,12 @@ impl World {
                 self.restart(place, address).await;
             }
             tokio::time::sleep(SETTLED_AFTER).await;
-            assert!(
-                !second.runs(),
-                "{}: a second cluster still runs",
-                self.story
-            );
+            assert!(!second.runs(), "{}: a second cluster still runs", self.story);
         }
         let node = old.listed.len() as u64 + 1;
         let change = [(old.node, None), (node, Some(lost.address.clone()))];
-        let folder = Folder {
-            node,
-            peers: Default::default(),
-            ..old
-        };
-        self.nodes
-            .push(self.net.start(folder, &lost.address, self.seeds.clone()));
+        let folder = Folder { node, peers: Default::default(), ..old };
+        self.nodes.push(self.net.start(folder, &lost.address, self.seeds.clone()));
         for node in &self.nodes {
             node.folder.lock().listed.extend(change.clone());
         }

@@ -31,9 +31,7 @@ impl Chain {
         }
         for from in 0..size {
             if leaves[from] > 0.0 {
-                steps[from]
-                    .iter_mut()
-                    .for_each(|step| *step /= leaves[from]);
+                steps[from].iter_mut().for_each(|step| *step /= leaves[from]);
                 converts[from] /= leaves[from];
             }
         }
@@ -54,10 +52,7 @@ impl Chain {
             }
         });
         let effects = effects.collect();
-        Chain {
-            conversion,
-            effects,
-        }
+        Chain { conversion, effects }
     }
 }
 

@@ -6,9 +6,7 @@ use serde_json::json;
 fn touches(paths: &[(&str, u32, u32)]) -> Touches {
     let mut touches = Touches::default();
     for (path, conversions, nulls) in paths {
-        touches
-            .add(path, f64::from(*conversions), f64::from(*nulls), 0.0)
-            .expect("a path");
+        touches.add(path, f64::from(*conversions), f64::from(*nulls), 0.0).expect("a path");
     }
     touches
 }
@@ -98,10 +96,7 @@ fn removal_effects_are_those_of_walks_that_end_at_the_channel() {
     for channel in ["mail", "ads", "shop", "news"] {
         let expected = 1.0 - walked(&paths, Some(channel)) / all;
         let found = &report["markov"]["removal_effect"][channel];
-        assert!(
-            close(found, expected),
-            "{channel}: {found}, expected {expected}"
-        );
+        assert!(close(found, expected), "{channel}: {found}, expected {expected}");
     }
 }
 
@@ -111,10 +106,7 @@ fn what_is_no_path_is_refused() {
     assert_eq!(touches.add(" ", 1.0, 0.0, 0.0), Err(PathError::Empty));
     let blank = PathError::Blank("mail >> shop".to_owned());
     assert_eq!(touches.add("mail >> shop", 1.0, 0.0, 0.0), Err(blank));
-    assert_eq!(
-        touches.add("mail", -1.0, 0.0, 0.0),
-        Err(PathError::Count(-1.0))
-    );
+    assert_eq!(touches.add("mail", -1.0, 0.0, 0.0), Err(PathError::Count(-1.0)));
     assert!(touches.is_empty());
     assert_eq!(touches.report()["markov"]["p_conversion"], 0.0);
 }

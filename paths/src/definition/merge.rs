@@ -17,11 +17,7 @@ impl Definition {
         name.clone_into(&mut merged.paths);
         for other in others {
             for stage in &other.stages {
-                match merged
-                    .stages
-                    .iter_mut()
-                    .find(|one| one.stage == stage.stage)
-                {
+                match merged.stages.iter_mut().find(|one| one.stage == stage.stage) {
                     None => merged.stages.push(stage.clone()),
                     Some(one) if one == stage => {}
                     Some(one) if is_any_of(one) && is_any_of(stage) => add(&mut one.on, &stage.on),
@@ -45,11 +41,7 @@ impl Definition {
             add(&mut merged.touchpoints, &other.touchpoints);
             add(&mut merged.ends.at, &other.ends.at);
             // `None` means no timeout, so it wins over any duration.
-            merged.ends.after = merged
-                .ends
-                .after
-                .zip(other.ends.after)
-                .map(|(a, b)| a.max(b));
+            merged.ends.after = merged.ends.after.zip(other.ends.after).map(|(a, b)| a.max(b));
             merged.goal = merged.goal.or_else(|| other.goal.clone());
             if merged.title.is_empty() {
                 merged.title.clone_from(&other.title);
@@ -75,18 +67,14 @@ impl Definition {
         }
         for stage in &self.stages {
             let mut keys = vec![format!("stage: {}", quoted(&stage.stage))];
-            for (key, kinds) in [
-                ("on", &stage.on),
-                ("all", &stage.all),
-                ("sequence", &stage.sequence),
-            ] {
+            for (key, kinds) in
+                [("on", &stage.on), ("all", &stage.all), ("sequence", &stage.sequence)]
+            {
                 if !kinds.is_empty() {
                     keys.push(format!("{key}: {}", list(kinds)));
                 }
             }
-            let within = stage
-                .within
-                .map(|within| format!("within: {}", span(within)));
+            let within = stage.within.map(|within| format!("within: {}", span(within)));
             let asked = stage.where_.as_ref();
             keys.extend(within);
             keys.extend(asked.map(|asked| format!("where: {}", quoted(asked))));
@@ -100,19 +88,15 @@ impl Definition {
         }
         for (name, source) in &self.variables {
             let source = match source {
-                Source::Typed {
-                    kind: Some(kind),
-                    from,
-                } => format!("{{ type: {}, from: {} }}", quoted(kind), quoted(from)),
+                Source::Typed { kind: Some(kind), from } => {
+                    format!("{{ type: {}, from: {} }}", quoted(kind), quoted(from))
+                }
                 Source::From(from) | Source::Typed { from, .. } => quoted(from),
             };
             line(format!("  {}: {source}", quoted(name)));
         }
         let after = self.ends.after.map_or_else(|| "never".to_owned(), span);
-        line(format!(
-            "ends: {{ after: {after}, at: {} }}",
-            list(&self.ends.at)
-        ));
+        line(format!("ends: {{ after: {after}, at: {} }}", list(&self.ends.at)));
         if self.repeats == Repeats::Keep {
             line("repeats: keep".to_owned());
         }
@@ -144,12 +128,7 @@ fn list(texts: &[String]) -> String {
 }
 
 fn span(micros: i64) -> String {
-    let units = [
-        (86_400_000_000, "d"),
-        (3_600_000_000, "h"),
-        (60_000_000, "m"),
-        (1_000_000, "s"),
-    ];
+    let units = [(86_400_000_000, "d"), (3_600_000_000, "h"), (60_000_000, "m"), (1_000_000, "s")];
     let unit = units.into_iter().find(|(unit, _)| micros % unit == 0);
     match unit {
         Some((unit, name)) => format!("{}{name}", micros / unit),

@@ -11,11 +11,8 @@ impl Definition {
     pub fn view(&self, log: &Log) -> Log {
         let mut paths = LogBuilder::like(log);
         // Validation guarantees that stage names are unique and not reserved.
-        let stages: Vec<Option<Activity>> = self
-            .stages
-            .iter()
-            .map(|stage| paths.activity(&stage.stage).ok())
-            .collect();
+        let stages: Vec<Option<Activity>> =
+            self.stages.iter().map(|stage| paths.activity(&stage.stage).ok()).collect();
         let mut titles: Vec<Option<&str>> = vec![None; log.names().len()];
         for (title, number) in log.others() {
             titles[number as usize] = title.split(MARK).next();
@@ -56,10 +53,7 @@ impl Definition {
                     newest.for_each(|(value, cell)| *value = cell.latest());
                 }
                 number += 1;
-                let whose = CaseId {
-                    values: &values,
-                    ..case.whose
-                };
+                let whose = CaseId { values: &values, ..case.whose };
                 paths.add_path(whose, number, rows, last.time);
                 rows.start_path();
                 end.map_or(case.times.len(), |end| end + 1)
@@ -85,11 +79,7 @@ impl Definition {
                 let Some(activity) = activity else {
                     continue;
                 };
-                let step = Step {
-                    activity,
-                    time,
-                    start: case.starts[at],
-                };
+                let step = Step { activity, time, start: case.starts[at] };
                 let ended = last.filter(|(last, _)| {
                     let silence = self.ends.after;
                     ends.contains(&last.activity)
@@ -172,15 +162,8 @@ struct Pattern<'a> {
 
 impl Pattern<'_> {
     fn new(of: &Stage) -> Pattern<'_> {
-        let parts = if of.on.is_empty() {
-            of.kinds().len()
-        } else {
-            0
-        };
-        Pattern {
-            of,
-            times: vec![None; parts],
-        }
+        let parts = if of.on.is_empty() { of.kinds().len() } else { 0 };
+        Pattern { of, times: vec![None; parts] }
     }
 
     /// Records a signal that matches the positions in `parts`. If that completes the pattern, resets it and returns `true`.
@@ -219,12 +202,7 @@ mod tests {
         log.variables(["channel".to_owned()]);
         for &(activity, day, channel) in events {
             let time = day * 86_400_000_000;
-            let event = Event {
-                case: "ann",
-                activity,
-                time,
-                start: None,
-            };
+            let event = Event { case: "ann", activity, time, start: None };
             log.add(&event).expect("no reserved name");
             if !channel.is_empty() {
                 log.set("ann", time, 0, channel);
@@ -239,25 +217,13 @@ mod tests {
 
     #[test]
     fn a_path_has_the_newest_value_up_to_its_end() {
-        let same_day = [
-            ("visit", 0, "ads"),
-            ("paid", 0, "shop"),
-            ("visit", 0, "mail"),
-        ];
+        let same_day = [("visit", 0, "ads"), ("paid", 0, "shop"), ("visit", 0, "mail")];
         assert_eq!(channels(&same_day), ["shop", "mail"]);
-        let out_of_order = [
-            ("visit", 90, "mail"),
-            ("visit", 0, ""),
-            ("visit", 40, "ads"),
-        ];
+        let out_of_order = [("visit", 90, "mail"), ("visit", 0, ""), ("visit", 40, "ads")];
         assert_eq!(channels(&out_of_order), ["", "ads", "mail"]);
         let carried_over = [("visit", 0, "ads"), ("paid", 1, ""), ("visit", 2, "")];
         assert_eq!(channels(&carried_over), ["ads", "ads"]);
-        let outside = [
-            ("visit", 0, "ads"),
-            ("edited", 30, "mail"),
-            ("edited", 31, "late"),
-        ];
+        let outside = [("visit", 0, "ads"), ("edited", 30, "mail"), ("edited", 31, "late")];
         assert_eq!(channels(&outside), ["mail"]);
     }
 }

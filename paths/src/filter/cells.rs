@@ -27,10 +27,7 @@ pub(crate) type Shares = Box<dyn Fn(&Case<'_>) -> Vec<(usize, Option<i128>)>>;
 /// A row or column of a report.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
-#[serde(
-    untagged,
-    expecting = "expected the `key` of a row or column as a string, or its `select`"
-)]
+#[serde(untagged, expecting = "expected the `key` of a row or column as a string, or its `select`")]
 pub enum Selector {
     /// The one with this key. The empty key is a property's unknown value.
     Key(String),
@@ -218,20 +215,13 @@ impl Filter {
         }
         if self.credited.is_some() || self.converted_with_value {
             let needs_value = self.converted_with_value;
-            let any = Credited {
-                all: true,
-                ..Credited::default()
-            };
+            let any = Credited { all: true, ..Credited::default() };
             let shares = self.credited.as_ref().unwrap_or(&any).shares(scope)?;
             if needs_value && scope.query.measure.is_none() {
-                return Err(ReportError::Filter(
-                    "`converted_with_value` needs `measure`",
-                ));
+                return Err(ReportError::Filter("`converted_with_value` needs `measure`"));
             }
             all.push(Box::new(move |case| {
-                shares(case)
-                    .iter()
-                    .any(|(_, amount)| !needs_value || amount.is_some())
+                shares(case).iter().any(|(_, amount)| !needs_value || amount.is_some())
             }));
         }
         if let Some(wanted) = self.converted {
@@ -240,9 +230,7 @@ impl Filter {
         if let Some(span) = self.converted_at {
             let (goals, times) = (scope.goals().ok_or(NEEDS_GOALS)?, span.resolve(&zone));
             all.push(Box::new(move |case| {
-                goals
-                    .first(case)
-                    .is_some_and(|at| times.contains(&case.times[at]))
+                goals.first(case).is_some_and(|at| times.contains(&case.times[at]))
             }));
         }
         if let Some(wanted) = self.merged {
@@ -264,9 +252,7 @@ impl Filter {
 
 fn converted(scope: Scope<'_>, wanted: bool) -> Result<Condition, ReportError> {
     let goals = scope.goals().ok_or(NEEDS_GOALS)?;
-    Ok(Box::new(move |case| {
-        !case.is_merged() && goals.first(case).is_some() == wanted
-    }))
+    Ok(Box::new(move |case| !case.is_merged() && goals.first(case).is_some() == wanted))
 }
 
 impl Cell {
@@ -282,8 +268,7 @@ impl Cell {
         }
         Ok(Box::new(move |case| {
             let is_here = |counted: &Counted| {
-                axes.iter()
-                    .all(|(axis, matches)| matches(axis.code(case, counted.located_by)))
+                axes.iter().all(|(axis, matches)| matches(axis.code(case, counted.located_by)))
             };
             let mut waited = 0;
             let mut events = counter
@@ -299,11 +284,9 @@ impl Cell {
             }
             let mut shares: Vec<(usize, Option<i128>)> = Vec::new();
             match counter.path_amount(case) {
-                Some(amount) => shares.extend(
-                    events
-                        .next()
-                        .map(|counted| (counted.event, amount.number())),
-                ),
+                Some(amount) => {
+                    shares.extend(events.next().map(|counted| (counted.event, amount.number())))
+                }
                 None => counter.each_amount(case, |counted, amount| {
                     shares.extend(is_here(&counted).then(|| (counted.located_by, amount.number())));
                 }),
@@ -360,20 +343,15 @@ impl Depth {
         Ok(Box::new(move |case| {
             let mut walker = walker.borrow_mut();
             let periods = || axes.iter().filter(|(axis, _)| axis.is_event_time());
-            let places = walker.walk(case, |at| {
-                periods().all(|(axis, matches)| matches(axis.code(case, at)))
-            });
+            let places = walker
+                .walk(case, |at| periods().all(|(axis, matches)| matches(axis.code(case, at))));
             let is_here = |(axis, matches): &(Axis, Matcher)| {
                 !places.is_empty() && matches(axis.code_of_steps(case, places, split_at))
             };
-            let time = places
-                .get(step)
-                .map(|at| case.times[*at] - case.times[places[0]]);
+            let time = places.get(step).map(|at| case.times[*at] - case.times[places[0]]);
             let matches = depths.contains(&places.len())
                 && axes.iter().all(is_here)
-                && took
-                    .as_ref()
-                    .is_none_or(|took| time.is_some_and(|time| took.contains(&time)));
+                && took.as_ref().is_none_or(|took| time.is_some_and(|time| took.contains(&time)));
             matches && progress.is_none_or(|wanted| wanted == walker.is_in_progress(case))
         }))
     }

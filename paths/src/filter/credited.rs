@@ -43,10 +43,7 @@ impl Credited {
         let weigh = attribution::weights(model).ok_or(ReportError::Filter(
             "`credited` needs the name of an attribution model, such as last_touch",
         ))?;
-        let channel = self
-            .channel
-            .as_ref()
-            .map(|name| channels.number(scope.log, name));
+        let channel = self.channel.as_ref().map(|name| channels.number(scope.log, name));
         let (all, share) = (self.all, self.share);
         let credit = move |touches: Vec<usize>| match channel {
             _ if all => Some(1.0),
@@ -55,32 +52,17 @@ impl Credited {
             Some(channel) => {
                 let channel = channel? as usize;
                 let weights = touches.contains(&channel).then(|| weigh(&touches))?;
-                let own = touches
-                    .iter()
-                    .zip(&weights)
-                    .filter(|(touch, _)| **touch == channel);
+                let own = touches.iter().zip(&weights).filter(|(touch, _)| **touch == channel);
                 let own: f64 = own.map(|(_, weight)| weight).sum();
                 (own > 0.0).then(|| own / weights.iter().sum::<f64>())
             }
         };
         Ok(Box::new(move |case| {
-            let shares = channels
-                .conversions(case)
-                .into_iter()
-                .filter_map(|(goal, amount)| {
-                    let credit = credit(
-                        channels
-                            .touches(case, goal)
-                            .map(|touch| touch as usize)
-                            .collect(),
-                    )?;
-                    Some((
-                        goal,
-                        amount
-                            .number()
-                            .map(|amount| (amount as f64 * credit).round() as i128),
-                    ))
-                });
+            let shares = channels.conversions(case).into_iter().filter_map(|(goal, amount)| {
+                let credit =
+                    credit(channels.touches(case, goal).map(|touch| touch as usize).collect())?;
+                Some((goal, amount.number().map(|amount| (amount as f64 * credit).round() as i128)))
+            });
             shares.collect()
         }))
     }

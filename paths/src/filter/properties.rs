@@ -29,9 +29,7 @@ impl Filter {
         let cohort = self.cohort.iter();
         let cohort = cohort.flat_map(|cell| cell.start.iter().chain(&cell.return_));
         let after = self.cell.iter().flat_map(|cell| &cell.after);
-        funnel
-            .chain(cohort)
-            .chain(after.flat_map(|after| [&after.event, &after.then]))
+        funnel.chain(cohort).chain(after.flat_map(|after| [&after.event, &after.then]))
     }
 
     /// Whether it or a nested condition tests single events, one of which may be a repeat that a definition merges.
@@ -63,15 +61,9 @@ impl Filter {
         let all = |filter: &Filter| filter.event_tests(log).map(Test::All);
         let mut tests = self.own_tests(log, Counts::Events)?;
         if !self.any.is_empty() && self.any.iter().all(Filter::tests_only_properties) {
-            tests.push(Test::Any(
-                self.any.iter().map(all).collect::<Result<_, _>>()?,
-            ));
+            tests.push(Test::Any(self.any.iter().map(all).collect::<Result<_, _>>()?));
         }
-        if let Some(not) = self
-            .not
-            .as_deref()
-            .filter(|not| not.tests_only_properties())
-        {
+        if let Some(not) = self.not.as_deref().filter(|not| not.tests_only_properties()) {
             tests.push(Test::Not(Box::new(all(not)?)));
         }
         Ok(tests)
@@ -79,11 +71,7 @@ impl Filter {
 
     /// A copy of this filter without the conditions that [`Self::event_tests`] covers.
     pub(crate) fn without_event_tests(&self) -> Filter {
-        let mut rest = Filter {
-            vars: BTreeMap::new(),
-            where_: Where::default(),
-            ..self.clone()
-        };
+        let mut rest = Filter { vars: BTreeMap::new(), where_: Where::default(), ..self.clone() };
         if rest.any.iter().all(Filter::tests_only_properties) {
             rest.any.clear();
         }

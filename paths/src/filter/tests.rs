@@ -7,9 +7,8 @@ use serde_json::{Value, json};
 fn log(seed: u64) -> Log {
     let mut state = seed;
     let mut next = |below: u64| {
-        state = state
-            .wrapping_mul(6_364_136_223_846_793_005)
-            .wrapping_add(1_442_695_040_888_963_407);
+        state =
+            state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
         (state >> 33) % below
     };
     let mut log = LogBuilder::default();
@@ -49,11 +48,7 @@ fn each_figure_has_a_filter_that_finds_its_customers() {
     for seed in 1..=4 {
         let log = log(seed);
         let mut same = |filter: Value, counted: &Value| {
-            assert_eq!(
-                found(&log, filter.clone()),
-                *counted,
-                "seed {seed}: {filter}"
-            );
+            assert_eq!(found(&log, filter.clone()), *counted, "seed {seed}: {filter}");
             figures += 1;
         };
         let steps = json!(["asked", ["called", "left"], "paid"]);
@@ -67,16 +62,10 @@ fn each_figure_has_a_filter_that_finds_its_customers() {
             same(json!({ "ends": name }), &row["ends"]);
             same(json!({ "ends": name, "lacks": "paid" }), &row["lost"]);
             same(json!({ "begins": name }), &all["start_activities"][name]);
-            same(
-                json!({ "repeats": name }),
-                &all["rework"][name]["cases_repeating"],
-            );
+            same(json!({ "repeats": name }), &all["rework"][name]["cases_repeating"]);
         }
         for row in rows(&all["dfg"]) {
-            same(
-                json!({ "directly": [row["from"], row["to"]] }),
-                &row["cases"],
-            );
+            same(json!({ "directly": [row["from"], row["to"]] }), &row["cases"]);
         }
         for row in rows(&all["eventually_follows_cases"]) {
             same(json!({ "later": [row[0], row[1]] }), &row[2]);
@@ -126,16 +115,9 @@ fn each_figure_has_a_filter_that_finds_its_customers() {
                 }
             }
         }
-        let table = made(
-            &log,
-            "pivot",
-            json!({ "pivot": { "rows": "next" }, "goals": "paid" }),
-        );
+        let table = made(&log, "pivot", json!({ "pivot": { "rows": "next" }, "goals": "paid" }));
         for (row, cells) in rows(&table["rows"]).iter().zip(rows(&table["table"])) {
-            same(
-                json!({ "event": { "next": row["key"] } }),
-                &cells["all"]["cases"],
-            );
+            same(json!({ "event": { "next": row["key"] } }), &cells["all"]["cases"]);
         }
         assert_eq!(table["all"]["all"]["times"], all["summary"]["events"]);
         same(json!({ "has": "paid" }), &table["all"]["all"]["converted"]);
@@ -167,20 +149,14 @@ fn conditions_are_combined() {
         count(json!({ "any": [paid, left] })),
         count(paid.clone()) + count(left.clone()) - both
     );
-    assert_eq!(
-        count(json!({ "has": ["paid", "left"] })),
-        count(json!({ "any": [paid, left] }))
-    );
+    assert_eq!(count(json!({ "has": ["paid", "left"] })), count(json!({ "any": [paid, left] })));
     assert_eq!(count(json!({ "not": paid })), all - count(paid));
     assert_eq!(count(json!({})), all);
     // `wait_s` restricts the time between the two activities.
     let later = |min: i64, max: i64| {
         count(json!({ "later": ["asked", "paid"], "wait_s": { "min": min, "max": max } }))
     };
-    assert_eq!(
-        later(0, 1_000_000),
-        count(json!({ "later": ["asked", "paid"] }))
-    );
+    assert_eq!(later(0, 1_000_000), count(json!({ "later": ["asked", "paid"] })));
     assert!(later(7_200, 10_800) > 0);
     assert_eq!(later(1, 3_599), 0);
     let long = json!({ "events": { "min": 3 }, "duration_s": { "min": 3600, "max": 7200 } });
@@ -188,49 +164,31 @@ fn conditions_are_combined() {
     assert!(shown["total"].as_u64() > Some(0));
     for row in rows(&shown["cases"]) {
         assert!(row["events"].as_u64() >= Some(3), "{row}");
-        assert!(
-            (3600.0..=7200.0).contains(&row["duration_s"].as_f64().expect("seconds")),
-            "{row}"
-        );
+        assert!((3600.0..=7200.0).contains(&row["duration_s"].as_f64().expect("seconds")), "{row}");
     }
-    let newest: Vec<&str> = rows(&shown["cases"])
-        .iter()
-        .filter_map(|row| row["last_event"].as_str())
-        .collect();
+    let newest: Vec<&str> =
+        rows(&shown["cases"]).iter().filter_map(|row| row["last_event"].as_str()).collect();
     assert!(newest.is_sorted_by(|a, b| a >= b));
 }
 
 #[test]
 fn spans_of_time_begin_and_end_where_they_say() {
     let mut log = LogBuilder::default();
-    for (case, activity, time) in [
-        ("ann", "asked", 0),
-        ("ann", "paid", 86_400),
-        ("bob", "asked", 3_600),
-    ] {
+    for (case, activity, time) in
+        [("ann", "asked", 0), ("ann", "paid", 86_400), ("bob", "asked", 3_600)]
+    {
         let time = time * 1_000_000;
-        let event = Event {
-            case,
-            activity,
-            time,
-            start: None,
-        };
+        let event = Event { case, activity, time, start: None };
         log.add(&event).expect("no reserved name");
     }
     let log = log.build();
     for (filter, cases) in [
-        (
-            json!({ "begun": { "from": "1970-01-01", "to": "1970-01-01T01:00" } }),
-            1,
-        ),
+        (json!({ "begun": { "from": "1970-01-01", "to": "1970-01-01T01:00" } }), 1),
         (json!({ "begun": { "from": "1970-01-01T02:00+01:00" } }), 1),
         (json!({ "inside": { "to": "1970-01-02" } }), 1),
         (json!({ "inside": { "to": "1970-01-02T00:00:01Z" } }), 2),
         (json!({ "ended": { "from": "1970-01-02" } }), 1),
-        (
-            json!({ "touching": { "from": "1970-01-01T01:00", "to": "1970-01-02" } }),
-            1,
-        ),
+        (json!({ "touching": { "from": "1970-01-01T01:00", "to": "1970-01-02" } }), 1),
         (json!({ "touching": { "to": "1970-01-02" } }), 2),
     ] {
         assert_eq!(found(&log, filter.clone()), cases, "{filter}");
@@ -242,30 +200,18 @@ fn what_is_wrong_is_named() {
     let log = log(1);
     for (filter, says) in [
         (json!({ "hass": "paid" }), "unknown field `hass`"),
-        (
-            json!({ "begun": { "from": "yesterday" } }),
-            "expected a date such as",
-        ),
+        (json!({ "begun": { "from": "yesterday" } }), "expected a date such as"),
         (json!({ "directly": ["paid"] }), "length"),
-        (
-            json!({ "wait_s": { "min": 1 } }),
-            "`wait_s` needs `directly` or `later`",
-        ),
-        (
-            json!({ "funnel": { "steps": ["paid"] } }),
-            "`reached` or `stopped`",
-        ),
-        (
-            json!({ "flow": { "report": "paths_to", "link": [1, "paid", "left"] } }),
-            "`anchor`",
-        ),
+        (json!({ "wait_s": { "min": 1 } }), "`wait_s` needs `directly` or `later`"),
+        (json!({ "funnel": { "steps": ["paid"] } }), "`reached` or `stopped`"),
+        (json!({ "flow": { "report": "paths_to", "link": [1, "paid", "left"] } }), "`anchor`"),
     ] {
         let query: Result<Query, _> = serde_json::from_value(json!({ "filter": [{}, filter] }));
         let why = match query {
             Err(e) => e.to_string(),
-            Ok(query) => report::make("cases", &log, &query)
-                .expect_err("a wrong filter")
-                .to_string(),
+            Ok(query) => {
+                report::make("cases", &log, &query).expect_err("a wrong filter").to_string()
+            }
         };
         assert!(why.contains(says), "{filter}: {why}");
     }

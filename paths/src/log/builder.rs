@@ -159,10 +159,7 @@ impl LogBuilder {
         self.newest.clear();
         self.newest.extend(rows.now.iter().map(|now| now.latest()));
         self.newest.extend_from_slice(whose.values);
-        let whose = CaseId {
-            values: &self.newest,
-            ..whose
-        };
+        let whose = CaseId { values: &self.newest, ..whose };
         let steps = rows.steps.iter().copied();
         self.cases.push(whose, path, steps, &rows.cells, None);
     }
@@ -176,8 +173,7 @@ impl LogBuilder {
         last_seen: i64,
     ) {
         let steps = rows.steps.iter().copied();
-        self.cases
-            .push(whose, path, steps, &rows.cells, Some(last_seen));
+        self.cases.push(whose, path, steps, &rows.cells, Some(last_seen));
     }
 
     /// Returns the log, with its cases sorted by name.
@@ -231,10 +227,8 @@ impl Log {
     /// Returns a copy without the cases whose key `remove` accepts, and with those that `add` adds. Values that only the
     /// removed cases had are gone too. The time taken is linear in the size of the log.
     pub fn updated(&self, remove: impl Fn(u64) -> bool, add: impl FnOnce(&mut LogBuilder)) -> Log {
-        let mut builder = LogBuilder {
-            activities: self.activities.clone(),
-            ..LogBuilder::like(self)
-        };
+        let mut builder =
+            LogBuilder { activities: self.activities.clone(), ..LogBuilder::like(self) };
         add(&mut builder);
         builder.finish_arriving();
         let mut cases = builder.cases.merged(&self.cases, |key| !remove(key));
@@ -257,17 +251,13 @@ impl Log {
     /// Returns a copy without the matching events and the values that they set. An execution with a matching event is
     /// dropped entirely.
     pub(crate) fn without(&self, matches: impl Fn(&Case<'_>, usize) -> bool) -> Log {
-        let mut kept = LogBuilder {
-            activities: self.activities.clone(),
-            ..LogBuilder::like(self)
-        };
+        let mut kept = LogBuilder { activities: self.activities.clone(), ..LogBuilder::like(self) };
         let (mut rows, columns) = (CaseRows::default(), self.columns());
         self.each_row(|case, row| {
             let events = 0..case.times.len();
             if !events.clone().any(|at| matches(case, at)) {
                 let steps = events.map(|at| row.step(at));
-                kept.cases
-                    .push(row.whose, row.path, steps, row.cells, Some(row.last_seen));
+                kept.cases.push(row.whose, row.path, steps, row.cells, Some(row.last_seen));
             } else if !case.is_execution() {
                 rows.start(columns);
                 for at in events.filter(|at| !matches(case, *at)) {
@@ -278,14 +268,7 @@ impl Log {
                     rows.end_signal();
                 }
                 let values = &row.whose.values[columns..];
-                kept.add_rows(
-                    CaseId {
-                        values,
-                        ..row.whose
-                    },
-                    row.path,
-                    &rows,
-                );
+                kept.add_rows(CaseId { values, ..row.whose }, row.path, &rows);
             }
         });
         kept.build()
@@ -331,11 +314,7 @@ mod tests {
         let mut rows = CaseRows::default();
         rows.start(1);
         rows.set(0, log.value(coupon));
-        rows.add(Step {
-            activity: log.activity("order").expect("a free name"),
-            time: 1,
-            start: 1,
-        });
+        rows.add(Step { activity: log.activity("order").expect("a free name"), time: 1, start: 1 });
         let whose = CaseId {
             identifier: "user",
             name,
@@ -354,9 +333,7 @@ mod tests {
         log.constants(["country".to_owned()]);
         add(&mut log, 1, ["ann", "ANN10", "IS"]);
         add(&mut log, 2, ["bob", "SPRING", "NL"]);
-        let log = log
-            .build()
-            .updated(|key| key == 1, |log| add(log, 3, ["cy", "", "DE"]));
+        let log = log.build().updated(|key| key == 1, |log| add(log, 3, ["cy", "", "DE"]));
         let values: Vec<&str> = log.values().collect();
         assert_eq!(values, ["", "SPRING", "NL", "DE"]);
         let mut found = Vec::new();

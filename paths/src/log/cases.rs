@@ -53,11 +53,7 @@ pub(super) struct Row<'a> {
 
 impl Row<'_> {
     pub fn step(&self, at: usize) -> Step {
-        Step {
-            activity: self.activities[at],
-            time: self.times[at],
-            start: self.starts[at],
-        }
+        Step { activity: self.activities[at], time: self.times[at], start: self.starts[at] }
     }
 }
 

@@ -48,10 +48,7 @@ impl Activities {
         });
         let renamed: Vec<Activity> = renamed.map(|(_, numbers)| numbers[0]).collect();
         for (title, numbers) in found {
-            let is_taken = self
-                .numbers
-                .get(&*title)
-                .is_some_and(|other| !renamed.contains(other));
+            let is_taken = self.numbers.get(&*title).is_some_and(|other| !renamed.contains(other));
             if let ([number], false) = (&numbers[..], is_taken) {
                 self.alias(*number, &title);
             }

@@ -68,9 +68,7 @@ format!("where: {name}: expected a value, a list of values, or `min` and `max`, 
             }
         }
         if conditions.len() > MAX_CONDITIONS {
-            return Err(format!(
-                "where: there are more than {MAX_CONDITIONS} conditions"
-            ));
+            return Err(format!("where: there are more than {MAX_CONDITIONS} conditions"));
         }
         Ok(Where(conditions))
     }
@@ -82,11 +80,8 @@ pub(super) fn alternatives<'de, D: Deserializer<'de>>(from: D) -> Result<Vec<Whe
         Value::Array(all) => all,
         one => vec![one],
     };
-    let all = all
-        .into_iter()
-        .map(|one| Where::try_from(one).map_err(D::Error::custom));
-    all.filter(|one| !one.as_ref().is_ok_and(Where::is_empty))
-        .collect()
+    let all = all.into_iter().map(|one| Where::try_from(one).map_err(D::Error::custom));
+    all.filter(|one| !one.as_ref().is_ok_and(Where::is_empty)).collect()
 }
 
 /// A number as its nearest `f64` and, for an integer, the rounding error. The error distinguishes long IDs that round to the
@@ -98,10 +93,7 @@ impl Number {
     fn read(text: &str) -> Option<Number> {
         let nearest = reading::decimal(text)?;
         let whole = text.trim().parse::<i128>();
-        Some(Number(
-            nearest,
-            whole.map_or(0, |whole| whole - nearest as i128),
-        ))
+        Some(Number(nearest, whole.map_or(0, |whole| whole - nearest as i128)))
     }
 }
 
@@ -162,22 +154,16 @@ impl Wanted {
     pub fn read(value: &Value) -> Option<Wanted> {
         let mut wanted = Wanted::default();
         wanted.add(value)?;
-        wanted
-            .numbers
-            .sort_unstable_by(|a, b| a.0.total_cmp(&b.0).then(a.1.cmp(&b.1)));
+        wanted.numbers.sort_unstable_by(|a, b| a.0.total_cmp(&b.0).then(a.1.cmp(&b.1)));
         (wanted.size() <= MAX_CONDITIONS).then_some(wanted)
     }
 
     /// The number of maps of operators, including nested ones.
     fn size(&self) -> usize {
-        let nested = self
-            .operators
-            .iter()
-            .flatten()
-            .map(|operator| match operator {
-                Operator::Not(wanted) => wanted.size(),
-                _ => 0,
-            });
+        let nested = self.operators.iter().flatten().map(|operator| match operator {
+            Operator::Not(wanted) => wanted.size(),
+            _ => 0,
+        });
         self.operators.len() + nested.sum::<usize>()
     }
 
@@ -218,10 +204,7 @@ impl Wanted {
         self.texts.contains(text)
             || reading::boolean(text).is_some_and(|flag| self.flags.contains(&flag))
             || !self.numbers.is_empty() && Number::read(text).is_some_and(is_listed)
-            || self
-                .operators
-                .iter()
-                .any(|all| all.iter().all(|one| one.accepts(text)))
+            || self.operators.iter().any(|all| all.iter().all(|one| one.accepts(text)))
     }
 }
 
@@ -243,10 +226,7 @@ impl EventFilter {
 
 impl From<Vec<String>> for EventFilter {
     fn from(activities: Vec<String>) -> EventFilter {
-        EventFilter {
-            is: Some(activities),
-            where_: Where::default(),
-        }
+        EventFilter { is: Some(activities), where_: Where::default() }
     }
 }
 
@@ -269,9 +249,6 @@ impl<'de> Deserialize<'de> for EventFilter {
             });
         }
         let Fields { is, where_ } = Fields::deserialize(&value).map_err(D::Error::custom)?;
-        Ok(EventFilter {
-            is: (!value["is"].is_null()).then_some(is),
-            where_,
-        })
+        Ok(EventFilter { is: (!value["is"].is_null()).then_some(is), where_ })
     }
 }

@@ -81,10 +81,7 @@ impl TryFrom<Value> for SplitAt {
 
 /// The bins of a histogram of durations.
 #[derive(Clone, Debug, PartialEq, Deserialize)]
-#[serde(
-    untagged,
-    expecting = "histogram: expected true, or the bounds of the bins in seconds"
-)]
+#[serde(untagged, expecting = "histogram: expected true, or the bounds of the bins in seconds")]
 pub enum Histogram {
     /// `true` selects the standard bins, and `false` omits the histogram.
     Standard(bool),

@@ -31,15 +31,9 @@ impl Query {
         let filtered = self.filters().flat_map(Filter::properties);
         let all = declared.chain(self.reported_properties());
         let excluded = self.exclude.iter().flat_map(Where::properties).cloned();
-        let ranked = self
-            .pivot
-            .iter()
-            .filter_map(|pivot| pivot.rank.as_ref()?.measure.as_ref());
+        let ranked = self.pivot.iter().filter_map(|pivot| pivot.rank.as_ref()?.measure.as_ref());
         let all = all.chain(ranked.map(|name| self.property(name)));
-        all.chain(filtered)
-            .chain(excluded)
-            .chain(self.currency_fields())
-            .collect()
+        all.chain(filtered).chain(excluded).chain(self.currency_fields()).collect()
     }
 
     /// The fields in which an event may state the currency of its amount, if the query expects one.
@@ -47,16 +41,10 @@ impl Query {
         let Some(measure) = self.measure.as_ref().filter(|_| self.currency.is_some()) else {
             return Vec::new();
         };
-        let parent = measure
-            .strip_prefix("event.")
-            .and_then(|field| field.rsplit_once('.'));
+        let parent = measure.strip_prefix("event.").and_then(|field| field.rsplit_once('.'));
         let beside = parent.map(|(parent, _)| format!("{parent}.currency"));
         let usual = ["currency", "Currency", "currency_code"].map(str::to_owned);
-        beside
-            .into_iter()
-            .chain(usual)
-            .map(Property::Event)
-            .collect()
+        beside.into_iter().chain(usual).map(Property::Event).collect()
     }
 
     /// The properties that are mentioned outside `filter` and `compare`.
@@ -87,9 +75,7 @@ impl Query {
         let cohorts = self.cohorts.iter();
         let cohorts = cohorts.flat_map(|cohorts| cohorts.start.iter().chain(&cohorts.return_));
         let after = self.pivot.iter().flat_map(|pivot| &pivot.after);
-        funnel
-            .chain(cohorts)
-            .chain(after.flat_map(|after| [&after.event, &after.then]))
+        funnel.chain(cohorts).chain(after.flat_map(|after| [&after.event, &after.then]))
     }
 
     pub(crate) fn pivot_axes(&self) -> impl Iterator<Item = &By> {
@@ -207,10 +193,7 @@ impl Query {
             _ => false,
         };
         own || self.filters().any(|filter| {
-            filter
-                .cell
-                .iter()
-                .any(|cell| tabulates(self.cell_counting(cell)))
+            filter.cell.iter().any(|cell| tabulates(self.cell_counting(cell)))
                 || filter.funnel.is_some()
                 || filter.credited.is_some()
                 || filter.cohort.is_some()

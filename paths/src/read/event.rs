@@ -86,13 +86,7 @@ pub struct Attribute {
 
 impl Attribute {
     pub fn new(key: impl Into<String>, kind: Kind, text: impl Into<String>) -> Attribute {
-        Attribute {
-            key: key.into(),
-            value: Value {
-                kind,
-                text: text.into(),
-            },
-        }
+        Attribute { key: key.into(), value: Value { kind, text: text.into() } }
     }
 }
 
@@ -108,13 +102,7 @@ pub struct Case {
 impl Case {
     /// Creates a case without attributes.
     pub fn new(name: impl Into<String>) -> Case {
-        Case {
-            name: Value {
-                kind: Kind::Text,
-                text: name.into(),
-            },
-            attributes: Vec::new(),
-        }
+        Case { name: Value { kind: Kind::Text, text: name.into() }, attributes: Vec::new() }
     }
 }
 

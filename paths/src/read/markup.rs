@@ -45,11 +45,7 @@ pub(super) enum Piece<'a> {
 
 impl<R: BufRead> Markup<R> {
     pub fn new(reader: R) -> Markup<R> {
-        let lines = Lines {
-            reader,
-            line: 1,
-            left: LONGEST,
-        };
+        let lines = Lines { reader, line: 1, left: LONGEST };
         Markup {
             reader: quick_xml::Reader::from_reader(lines),
             buffer: Vec::new(),
@@ -146,9 +142,7 @@ fn resolved(entity: &BytesRef<'_>, line: u64) -> Result<String, Error> {
     let unknown = || Error::new(line, format!("unknown entity &{};", &**entity));
     match entity.resolve_char_ref() {
         Ok(Some(sign)) => Ok(sign.to_string()),
-        Ok(None) => resolve_predefined_entity(entity)
-            .map(str::to_owned)
-            .ok_or_else(unknown),
+        Ok(None) => resolve_predefined_entity(entity).map(str::to_owned).ok_or_else(unknown),
         Err(_) => Err(unknown()),
     }
 }
@@ -206,9 +200,7 @@ impl<R: BufRead> Lines<R> {
 impl<R: BufRead> BufRead for Lines<R> {
     fn fill_buf(&mut self) -> io::Result<&[u8]> {
         if self.left == 0 {
-            return Err(io::Error::other(
-                "found no element in 16 MiB of text; is the file XML?",
-            ));
+            return Err(io::Error::other("found no element in 16 MiB of text; is the file XML?"));
         }
         let bytes = self.reader.fill_buf()?;
         Ok(&bytes[..bytes.len().min(self.left)])

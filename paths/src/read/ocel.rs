@@ -91,11 +91,7 @@ impl<R: BufRead> Ocel<R> {
         let own = texts.into_iter().filter(|(_, _, text)| !text.is_empty());
         let own = own.map(|(key, kind, text)| Attribute::new(key, kind, text));
         attributes.splice(0..0, own);
-        self.event = Event {
-            line: event.line,
-            case: None,
-            attributes,
-        };
+        self.event = Event { line: event.line, case: None, attributes };
     }
 }
 

@@ -42,9 +42,7 @@ impl Simple {
             && value >= value_begins
             && !bytes[value_begins..value].contains(&b'"')
             && bytes[1..name].iter().all(u8::is_ascii_alphanumeric)
-            && [b'&', b'\t', b'\n', b'\r']
-                .iter()
-                .all(|sign| !bytes.contains(sign));
+            && [b'&', b'\t', b'\n', b'\r'].iter().all(|sign| !bytes.contains(sign));
         is_simple.then_some(Simple { name, key, value })
     }
 }

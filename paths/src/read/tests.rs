@@ -75,19 +75,12 @@ fn events_have_their_own_attributes_and_those_of_their_trace() {
                  wrong=is not a whole number";
     assert_eq!(
         found,
-        [
-            first,
-            "24 [17'3 <é>] case:amount=20000",
-            "27 [none] concept:name=\"alone\"",
-        ]
+        [first, "24 [17'3 <é>] case:amount=20000", "27 [none] concept:name=\"alone\"",]
     );
     for ends in ["\r\n", ""] {
         let again = read_all(&LOG.replace('\n', ends));
         let text = |row: &String| row.split_once(' ').map(|(_, text)| text.to_owned());
-        assert!(
-            again.iter().map(text).eq(found.iter().map(text)),
-            "{again:?}"
-        );
+        assert!(again.iter().map(text).eq(found.iter().map(text)), "{again:?}");
     }
 }
 
@@ -111,20 +104,12 @@ fn a_trace_without_a_name_is_a_case_of_its_own_wherever_it_is() {
         names
     };
     let empty = "<string key=\"concept:name\" value=\" \"/>";
-    let traces = [
-        trace("", "A"),
-        trace("", "B"),
-        trace("", "A"),
-        trace(empty, "A"),
-    ];
+    let traces = [trace("", "A"), trace("", "B"), trace("", "A"), trace(empty, "A")];
     let found = names(&traces);
     assert_eq!(found.len(), 4, "{found:?}");
     assert!(found.iter().all(|name| name.starts_with("unnamed-")));
     // The same traces get the same names in another export.
-    assert_eq!(
-        names(&traces[1..])[..2],
-        [found[1].clone(), found[0].clone()]
-    );
+    assert_eq!(names(&traces[1..])[..2], [found[1].clone(), found[0].clone()]);
     let same = "<string key=\"concept:name\" value=\"7\"/>";
     assert_eq!(names(&[trace(same, "A"), trace(same, "B")]), ["7"]);
 }
@@ -138,50 +123,23 @@ fn what_is_no_log_or_not_all_of_it_is_named_with_its_line() {
         format!("<string key=\"a\" value=\"{}\"/>", "b".repeat(1 << 20)).repeat(17)
     );
     let cases = [
-        (
-            "",
-            "line 1: the file is empty, expected an event log in XES",
-        ),
-        (
-            "\n<!-- x -->",
-            "line 2: the file is empty, expected an event log in XES",
-        ),
+        ("", "line 1: the file is empty, expected an event log in XES"),
+        ("\n<!-- x -->", "line 2: the file is empty, expected an event log in XES"),
         (
             "\ncase,activity\n1,A & B\n",
             "line 2: not a valid XES file: it starts with \"case,activity\", expected <log>",
         ),
-        (
-            "\n<html><body/></html>",
-            "line 2: not a valid XES file: found <html>, expected <log>",
-        ),
-        (
-            "<log><object-types/></log>",
-            "line 1: expected an XES file but found OCEL",
-        ),
-        (
-            "<log>\n<trace>\n<event>",
-            "line 3: the file ends inside an element; is it complete?",
-        ),
+        ("\n<html><body/></html>", "line 2: not a valid XES file: found <html>, expected <log>"),
+        ("<log><object-types/></log>", "line 1: expected an XES file but found OCEL"),
+        ("<log>\n<trace>\n<event>", "line 3: the file ends inside an element; is it complete?"),
         (
             "<log>\n<trace>\n<string key=\"a",
             "line 3: the file ends inside an element; is it complete?",
         ),
-        (
-            "<log>\n</trace>",
-            "line 2: </trace> closes an element that is not open, expected </log>",
-        ),
-        (
-            "<log/>\n</log>",
-            "line 2: </log> closes an element that is not open",
-        ),
-        (
-            "<log><trace>\n<string value=\"a\"/>",
-            "line 2: <string> has no key",
-        ),
-        (
-            "<log><trace>\n<int key=\"a&b\"/>",
-            "line 2: <int> cannot be read: \"a&b\": ",
-        ),
+        ("<log>\n</trace>", "line 2: </trace> closes an element that is not open, expected </log>"),
+        ("<log/>\n</log>", "line 2: </log> closes an element that is not open"),
+        ("<log><trace>\n<string value=\"a\"/>", "line 2: <string> has no key"),
+        ("<log><trace>\n<int key=\"a&b\"/>", "line 2: <int> cannot be read: \"a&b\": "),
         ("<log>\n&x;</log>", "line 2: unknown entity &x;"),
         (
             "<log>\nA & B</log>",
@@ -192,10 +150,7 @@ fn what_is_no_log_or_not_all_of_it_is_named_with_its_line() {
             "line 3: the trace attribute \"concept:name\" comes after the trace's events, but must come before them",
         ),
         (&deep, "line 2: elements are nested more than 256 deep"),
-        (
-            &long,
-            "line 3: cannot continue reading: found no element in 16 MiB",
-        ),
+        (&long, "line 3: cannot continue reading: found no element in 16 MiB"),
         (&full, "line 2: its attributes exceed 16 MiB"),
     ];
     for (log, expected) in cases {

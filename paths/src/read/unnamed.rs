@@ -27,10 +27,7 @@ impl Unnamed {
             }
         }
         let hash = hash.finalize();
-        let begin = hash
-            .iter()
-            .take(8)
-            .fold(0, |all, byte| all << 8 | u64::from(*byte));
+        let begin = hash.iter().take(8).fold(0, |all, byte| all << 8 | u64::from(*byte));
         let count = self.made.entry(begin).or_default();
         *count += 1;
         let name = format!("unnamed-{}", hex::encode(&hash[..12]));

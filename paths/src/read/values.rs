@@ -16,12 +16,7 @@ pub(super) struct Values<R> {
 
 impl<R: BufRead> Values<R> {
     pub fn new(reader: R) -> Values<R> {
-        Values {
-            reader,
-            line: 1,
-            text: Vec::new(),
-            begun: false,
-        }
+        Values { reader, line: 1, text: Vec::new(), begun: false }
     }
 
     pub fn line(&self) -> u64 {

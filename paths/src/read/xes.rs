@@ -62,12 +62,7 @@ impl<R: BufRead> Xes<R> {
                     continue;
                 }
                 Piece::Text(text) if depth == 0 && !text.trim().is_empty() => {
-                    return Err(super::no_markup(
-                        &text,
-                        line,
-                        "not a valid XES file",
-                        "<log>",
-                    ));
+                    return Err(super::no_markup(&text, line, "not a valid XES file", "<log>"));
                 }
                 Piece::Text(_) | Piece::Other => continue,
                 Piece::End if self.begun => return Ok(None),
@@ -136,21 +131,14 @@ impl<R: BufRead> Xes<R> {
         if let Some(case) = &case {
             self.trace = Trace::Known(case.clone());
         }
-        Ok(Event {
-            line,
-            case,
-            attributes,
-        })
+        Ok(Event { line, case, attributes })
     }
 
     fn case(&mut self, mut attributes: Vec<Attribute>, first: &[Attribute]) -> Case {
         let named = |a: &Attribute| a.key == key::ACTIVITY && !a.value.text.trim().is_empty();
         let name = match attributes.iter().position(named) {
             Some(at) => attributes.remove(at).value,
-            None => Value {
-                kind: Kind::Text,
-                text: self.unnamed.name(&attributes, first),
-            },
+            None => Value { kind: Kind::Text, text: self.unnamed.name(&attributes, first) },
         };
         Case { name, attributes }
     }

@@ -101,11 +101,7 @@ impl Measure {
             _ => {}
         }
         let millionths = |text: &str| number(text).map_or(f64::NAN, |n| (n * 1e6).round());
-        let shared = scope
-            .log
-            .variable(SHARED_SIGNAL)
-            .zip(column)
-            .filter(|_| per_event);
+        let shared = scope.log.variable(SHARED_SIGNAL).zip(column).filter(|_| per_event);
         let shared = shared.map(|columns| {
             with_summed(scope, counting, |summed| {
                 Ok((columns.0, owners(summed, columns, counting)?))
@@ -127,13 +123,10 @@ impl Measure {
     /// that the same amount does not count in two periods.
     pub fn skip_spent(&mut self, scope: Scope<'_>, activities: &[String]) {
         let visible = filter::visible(scope.whole, scope.query);
-        let counted = matching_or_all(scope.whole, activities)
-            .into_iter()
-            .zip(&visible);
+        let counted = matching_or_all(scope.whole, activities).into_iter().zip(&visible);
         let counted: Vec<bool> = counted.map(|(named, visible)| named && *visible).collect();
-        let Some(column) = self
-            .column
-            .filter(|_| !self.carriers.is_empty() && self.since > i64::MIN)
+        let Some(column) =
+            self.column.filter(|_| !self.carriers.is_empty() && self.since > i64::MIN)
         else {
             return;
         };
@@ -184,9 +177,7 @@ impl Measure {
             && case.times[0] >= self.since
             && self.spent.contains(&identity(case));
         let mut carrying: Vec<u32> = Vec::new();
-        let decides = self
-            .column
-            .filter(|_| self.is_variable && case.is_execution());
+        let decides = self.column.filter(|_| self.is_variable && case.is_execution());
         if let Some(column) = decides {
             let own = (0..case.times.len()).filter(|at| case.value(*at, column).own() != 0);
             carrying.extend(own.map(|at| case.activities[at]));
@@ -274,9 +265,7 @@ pub(super) struct Audit {
 impl Audit {
     pub fn add(&mut self, measure: &Measure, case: &Case<'_>, event: usize, amount: Amount) {
         let is_missing = amount == Amount::Missing;
-        let has_own = measure
-            .column
-            .is_some_and(|column| case.value(event, column).own() != 0);
+        let has_own = measure.column.is_some_and(|column| case.value(event, column).own() != 0);
         if measure.adds_own[case.activities[event] as usize] && (has_own || is_missing) {
             self.own += 1;
             self.missing += u64::from(is_missing);
@@ -333,10 +322,6 @@ impl Sum {
     }
 
     pub fn amounts(self) -> Amounts {
-        Amounts {
-            n: self.cases.into(),
-            sum: decimal(self.sum),
-            mean: mean(self.sum, self.amounts),
-        }
+        Amounts { n: self.cases.into(), sum: decimal(self.sum), mean: mean(self.sum, self.amounts) }
     }
 }

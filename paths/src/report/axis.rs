@@ -66,9 +66,7 @@ impl Axis {
             Axis::Activity => activities[at],
             Axis::Next(end, skips) => {
                 let mut later = activities[at + 1..].iter();
-                *later
-                    .find(|next| !skips || **next != activities[at])
-                    .unwrap_or(end)
+                *later.find(|next| !skips || **next != activities[at]).unwrap_or(end)
             }
             Axis::First => activities[0],
             Axis::Last => activities[activities.len() - 1],
@@ -135,10 +133,7 @@ impl Axis {
                 let values = values.filter(|(_, text)| keys.contains(text));
                 values.map(|(code, _)| code).collect()
             }
-            _ => keys
-                .filter_map(|key| log.number(key))
-                .map(i64::from)
-                .collect(),
+            _ => keys.filter_map(|key| log.number(key)).map(i64::from).collect(),
         })
     }
 }
@@ -165,12 +160,7 @@ pub(super) struct Tally<'a> {
 
 impl<'a> Tally<'a> {
     pub fn new(axis: &'a Axis) -> Tally<'a> {
-        Tally {
-            axis,
-            range: None,
-            cases: Vec::new(),
-            scores: HashMap::new(),
-        }
+        Tally { axis, range: None, cases: Vec::new(), scores: HashMap::new() }
     }
 
     /// Records that a code occurs in a case. Cases must be numbered from 1.
@@ -238,10 +228,7 @@ impl<'a> Tally<'a> {
         let by_version = matches!(self.axis, Axis::Version);
         let rank = |code: &usize| match by_version {
             true => (Reverse((None, *code)), ""),
-            false => (
-                Reverse((self.scores.get(code), self.cases[*code].0 as usize)),
-                texts[*code],
-            ),
+            false => (Reverse((self.scores.get(code), self.cases[*code].0 as usize)), texts[*code]),
         };
         let codes = (0..self.cases.len()).filter(|code| self.cases[*code].0 > 0);
         let mut codes: Vec<usize> = codes.collect();
@@ -267,11 +254,7 @@ impl<'a> Tally<'a> {
         if others > 0 {
             entries.push(remainder(others as u64, Selector::Not { not: keys }));
         }
-        Layout {
-            entries,
-            first: 0,
-            places,
-        }
+        Layout { entries, first: 0, places }
     }
 }
 
@@ -307,16 +290,9 @@ impl Layout {
         let places = (0..entries.len() as u32).collect();
         if oldest < first {
             let before = calendar.key(first);
-            entries.push(remainder(
-                first.abs_diff(oldest),
-                Selector::Before { before },
-            ));
+            entries.push(remainder(first.abs_diff(oldest), Selector::Before { before }));
         }
-        Layout {
-            entries,
-            first,
-            places,
-        }
+        Layout { entries, first, places }
     }
 
     /// The index of a tallied code's entry.
@@ -327,25 +303,14 @@ impl Layout {
 }
 
 fn key_entry(key: String) -> AxisEntry {
-    AxisEntry {
-        key: Some(key),
-        ..AxisEntry::default()
-    }
+    AxisEntry { key: Some(key), ..AxisEntry::default() }
 }
 
 fn remainder(others: u64, select: Selector) -> AxisEntry {
-    AxisEntry {
-        others: Some(others),
-        select: Some(select),
-        ..AxisEntry::default()
-    }
+    AxisEntry { others: Some(others), select: Some(select), ..AxisEntry::default() }
 }
 
 fn period_entry(calendar: &Calendar, period: i64) -> AxisEntry {
     let start = |period: i64| (!calendar.recurs()).then(|| instant(calendar.start(period)));
-    AxisEntry {
-        from: start(period),
-        to: start(period + 1),
-        ..key_entry(calendar.key(period))
-    }
+    AxisEntry { from: start(period), to: start(period + 1), ..key_entry(calendar.key(period)) }
 }

@@ -28,15 +28,8 @@ pub(super) fn report(scope: Scope<'_>) -> Result<Cases, ReportError> {
             return;
         }
         number += 1;
-        let place = (
-            Reverse(case.times.last().copied().unwrap_or_default()),
-            number,
-        );
-        if newest.len() < listed
-            || newest
-                .last_key_value()
-                .is_some_and(|(last, _)| place < *last)
-        {
+        let place = (Reverse(case.times.last().copied().unwrap_or_default()), number);
+        if newest.len() < listed || newest.last_key_value().is_some_and(|(last, _)| place < *last) {
             let mut row = row(log, case);
             if let Some(figure) = &figure {
                 figure.describe(case, &mut row.vars);
@@ -66,27 +59,19 @@ struct Figure<'a> {
 impl<'a> Figure<'a> {
     fn new(scope: Scope<'a>) -> Result<Option<Figure<'a>>, ReportError> {
         let Scope { log, query, .. } = scope;
-        let found = query
-            .filter
-            .iter()
-            .rev()
-            .find_map(|filter| match &filter.cell {
-                Some(cell) => Some((cell.shares(scope), query.cell_counting(cell).counts)),
-                None => Some((filter.credited.as_ref()?.shares(scope), Counts::Events)),
-            });
+        let found = query.filter.iter().rev().find_map(|filter| match &filter.cell {
+            Some(cell) => Some((cell.shares(scope), query.cell_counting(cell).counts)),
+            None => Some((filter.credited.as_ref()?.shares(scope), Counts::Events)),
+        });
         let Some((shares, counts)) = found else {
             return Ok(None);
         };
-        let properties = query
-            .properties()
-            .into_iter()
-            .map(|one| (one.key(), Reader::new(log, &one, counts)));
+        let properties =
+            query.properties().into_iter().map(|one| (one.key(), Reader::new(log, &one, counts)));
         Ok(Some(Figure {
             shares: shares?,
             measure: query.measured().map(|property| property.key()),
-            properties: properties
-                .filter(|(_, reader)| reader.is_per_event())
-                .collect(),
+            properties: properties.filter(|(_, reader)| reader.is_per_event()).collect(),
             texts: log.values().collect(),
         }))
     }
@@ -94,9 +79,8 @@ impl<'a> Figure<'a> {
     fn describe(&self, case: &Case<'_>, vars: &mut BTreeMap<String, String>) {
         let shares = (self.shares)(case);
         for (name, reader) in &self.properties {
-            let texts = shares
-                .iter()
-                .map(|(event, _)| self.texts[reader.read(case, *event) as usize]);
+            let texts =
+                shares.iter().map(|(event, _)| self.texts[reader.read(case, *event) as usize]);
             let texts: BTreeSet<&str> = texts.filter(|text| !text.is_empty()).collect();
             let more = (texts.len() > VALUES).then_some("…");
             vars.insert(
@@ -104,15 +88,8 @@ impl<'a> Figure<'a> {
                 Vec::from_iter(texts.into_iter().take(VALUES).chain(more)).join(", "),
             );
         }
-        let sum = shares
-            .iter()
-            .filter_map(|(_, amount)| *amount)
-            .reduce(|a, b| a + b);
-        vars.extend(
-            self.measure
-                .clone()
-                .zip(sum.map(|sum| decimal(sum).to_string())),
-        );
+        let sum = shares.iter().filter_map(|(_, amount)| *amount).reduce(|a, b| a + b);
+        vars.extend(self.measure.clone().zip(sum.map(|sum| decimal(sum).to_string())));
         vars.retain(|_, text| !text.is_empty());
     }
 }
@@ -137,8 +114,6 @@ fn row(log: &Log, case: &Case<'_>) -> types::Case {
         last: log.name(case.activities[last]).to_owned(),
         last_event: instant(case.times[last]),
         duration_s: seconds(case.duration().into()),
-        vars: vars
-            .map(|(name, value)| (name.to_owned(), value.to_owned()))
-            .collect(),
+        vars: vars.map(|(name, value)| (name.to_owned(), value.to_owned())).collect(),
     }
 }

@@ -5,9 +5,9 @@ use std::f64::consts::SQRT_2;
 /// The p-value of a G-test (likelihood-ratio test) that two groups have the same distribution of outcomes. Each row has one
 /// outcome's count in both groups.
 pub(super) fn of_counts(rows: &[[u64; 2]]) -> f64 {
-    let totals = rows.iter().fold([0.0, 0.0], |sums, row| {
-        [sums[0] + row[0] as f64, sums[1] + row[1] as f64]
-    });
+    let totals = rows
+        .iter()
+        .fold([0.0, 0.0], |sums, row| [sums[0] + row[0] as f64, sums[1] + row[1] as f64]);
     let all = totals[0] + totals[1];
     let (mut likelihood, mut kinds) = (0.0, 0_u32);
     for row in rows {
@@ -143,10 +143,7 @@ mod tests {
     fn of_many_tests_some_are_small_by_chance() {
         let tests = [0.001, 0.2, 0.004, 0.0051];
         assert_eq!(holm(&tests, 0.01), [true, false, false, false]);
-        assert_eq!(
-            holm(&[0.001, 0.2, 0.0033, 0.0049], 0.01),
-            [true, false, true, true]
-        );
+        assert_eq!(holm(&[0.001, 0.2, 0.0033, 0.0049], 0.01), [true, false, true, true]);
         assert!(holm(&[], 0.01).is_empty());
     }
 }

@@ -52,10 +52,8 @@ impl Follower {
     pub fn start(&self, case: &Case<'_>) -> Option<Start> {
         let event = (0..case.times.len()).find(|event| self.start.contains(case, *event))?;
         let time = case.times[event];
-        (self.started.contains(&time) && !case.is_merged()).then(|| Start {
-            event,
-            period: self.calendar.period(time),
-        })
+        (self.started.contains(&time) && !case.is_merged())
+            .then(|| Start { event, period: self.calendar.period(time) })
     }
 
     /// The number of periods from the start to an event.
@@ -134,13 +132,7 @@ impl<'a> Table<'a> {
                 }
             }
         });
-        Ok(Table {
-            scope,
-            calendar: follower.calendar,
-            unit: asked.period,
-            width,
-            cohorts,
-        })
+        Ok(Table { scope, calendar: follower.calendar, unit: asked.period, width, cohorts })
     }
 
     /// How many of a cohort's periods are over.
@@ -152,29 +144,20 @@ impl<'a> Table<'a> {
     /// How many of a cohort's periods are over or in progress.
     fn started(&self, first: i64) -> usize {
         let query = self.scope.query;
-        let last = self
-            .scope
-            .as_of
-            .min(query.during.resolve(&query.zone()).end - 1);
+        let last = self.scope.as_of.min(query.during.resolve(&query.zone()).end - 1);
         (self.calendar.period(last) + 1 - first).clamp(0, self.width as i64) as usize
     }
 
     /// The number of complete periods of each cohort that has incomplete ones.
     pub fn incomplete(&self) -> BTreeMap<String, u64> {
-        let cohorts = self
-            .cohorts
-            .keys()
-            .map(|first| (*first, self.complete(*first)));
+        let cohorts = self.cohorts.keys().map(|first| (*first, self.complete(*first)));
         let cohorts = cohorts.filter(|(_, complete)| *complete < self.width);
-        cohorts
-            .map(|(first, complete)| (self.calendar.key(first), complete as u64))
-            .collect()
+        cohorts.map(|(first, complete)| (self.calendar.key(first), complete as u64)).collect()
     }
 
     pub fn rows(&self, with_progress: bool) -> Vec<types::Cohort> {
         let rows = self.cohorts.iter();
-        rows.map(|(first, cohort)| self.row(*first, cohort, with_progress))
-            .collect()
+        rows.map(|(first, cohort)| self.row(*first, cohort, with_progress)).collect()
     }
 
     pub fn retention(&self) -> types::Retention {

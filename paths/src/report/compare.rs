@@ -69,11 +69,7 @@ impl Groups {
                 with => with.iter().all(|condition| condition(case)),
             };
             distinct.next_case();
-            let new: Vec<bool> = case
-                .activities
-                .iter()
-                .map(|a| distinct.is_new(*a))
-                .collect();
+            let new: Vec<bool> = case.activities.iter().map(|a| distinct.is_new(*a)).collect();
             for side in [0, 1] {
                 if ![first, second][side] {
                     continue;
@@ -97,9 +93,7 @@ impl Groups {
                 }
             }
         });
-        groups
-            .pairs
-            .sort_unstable_by_key(|pair| (pair.from, pair.to));
+        groups.pairs.sort_unstable_by_key(|pair| (pair.from, pair.to));
         let waits = groups.pairs.iter_mut().flat_map(|pair| &mut pair.waits);
         for times in waits.chain(&mut groups.durations) {
             times.sort_unstable();
@@ -176,10 +170,7 @@ pub(super) fn report(scope: Scope<'_>, asked: &Compare) -> Result<Comparison, Re
             wait_p: judged.probability(waiting),
             wait_differs: judged.time_differs(waiting, &median),
         };
-        ComparedStep {
-            cases: pair.cases,
-            step,
-        }
+        ComparedStep { cases: pair.cases, step }
     });
     Ok(Comparison {
         cases,

@@ -54,11 +54,7 @@ impl Model {
     fn describe(&self, log: &Log) -> ConformanceModel {
         let name = |activity: &Activity| log.name(*activity).to_owned();
         ConformanceModel {
-            edges: self
-                .edges
-                .iter()
-                .map(|(from, to)| (name(from), name(to)))
-                .collect(),
+            edges: self.edges.iter().map(|(from, to)| (name(from), name(to))).collect(),
             starts: self.starts.iter().map(name).collect(),
             ends: self.ends.iter().map(name).collect(),
             from_top_variants: None,
@@ -134,9 +130,7 @@ fn edge_check(log: &Log, variants: &Variants, model: &Model, listed: usize) -> E
         .map(|((from, to), n)| PairCount(log.name(from).to_owned(), log.name(to).to_owned(), n));
     let named = |all: BTreeMap<Activity, u64>| -> BTreeMap<String, u64> {
         let named = all.into_iter();
-        named
-            .map(|(activity, n)| (log.name(activity).to_owned(), n))
-            .collect()
+        named.map(|(activity, n)| (log.name(activity).to_owned(), n)).collect()
     };
     EdgeCheck {
         checks,

@@ -88,9 +88,7 @@ impl Counter {
     fn stay(&self, case: &Case<'_>, event: usize) -> Range<usize> {
         let differs =
             |at: &usize| !self.has_repeats || case.activities[*at] != case.activities[event];
-        let end = (event + 1..case.times.len())
-            .find(differs)
-            .unwrap_or(case.times.len());
+        let end = (event + 1..case.times.len()).find(differs).unwrap_or(case.times.len());
         (0..event).rfind(differs).map_or(0, |before| before + 1)..end
     }
 

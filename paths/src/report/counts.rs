@@ -41,9 +41,7 @@ pub(super) fn by_name<T, V>(
     value: impl Fn(T) -> Option<V>,
 ) -> BTreeMap<String, V> {
     let named = log.names().iter().zip(all);
-    named
-        .filter_map(|(name, one)| Some((name.to_string(), value(one)?)))
-        .collect()
+    named.filter_map(|(name, one)| Some((name.to_string(), value(one)?))).collect()
 }
 
 /// Detects the first occurrence of each activity in a case, for counting distinct cases.
@@ -55,10 +53,7 @@ pub(super) struct Distinct {
 
 impl Distinct {
     pub fn new(log: &Log) -> Distinct {
-        Distinct {
-            seen: vec![0; log.names().len()],
-            case: 0,
-        }
+        Distinct { seen: vec![0; log.names().len()], case: 0 }
     }
 
     pub fn next_case(&mut self) {
@@ -83,9 +78,7 @@ pub(super) fn activities(log: &Log) -> BTreeMap<String, ActivityCounts> {
             *cases += u64::from(distinct.is_new(*activity));
         }
     });
-    by_name(log, found, |(events, cases)| {
-        (events > 0).then_some(ActivityCounts { events, cases })
-    })
+    by_name(log, found, |(events, cases)| (events > 0).then_some(ActivityCounts { events, cases }))
 }
 
 /// Counts cases by their first or last activity, whichever `end` selects.

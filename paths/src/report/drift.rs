@@ -54,11 +54,7 @@ pub(super) fn report(scope: Scope<'_>, asked: &Drift) -> types::Drift {
     };
     let since = until.saturating_sub(days(asked.days));
     let before = since.saturating_sub(days(asked.before));
-    let periods = Periods {
-        before,
-        since,
-        until,
-    };
+    let periods = Periods { before, since, until };
     let mut steps = steps(log, periods);
     let stalls = stalls(log, periods, &steps);
     let totals: Two = [0, 1].map(|side| steps.iter().map(|step| step.times[side]).sum());
@@ -75,9 +71,7 @@ pub(super) fn report(scope: Scope<'_>, asked: &Drift) -> types::Drift {
         following.extend(of_one.iter().map(|_| (test, all)));
     }
     let waiting: Vec<_> = steps.iter().map(|step| tests.times(&step.waits)).collect();
-    let stalling = stalls
-        .iter()
-        .map(|(_, stall)| tests.shares(stall.stalled, stall.due));
+    let stalling = stalls.iter().map(|(_, stall)| tests.shares(stall.stalled, stall.due));
     let stalling: Vec<_> = stalling.collect();
     let judged = tests.judged();
     let follows = steps.iter_mut().zip(following.into_iter().zip(waiting));
@@ -107,9 +101,7 @@ pub(super) fn report(scope: Scope<'_>, asked: &Drift) -> types::Drift {
         differs: judged.share_differs(test, stall.stalled, stall.due),
     });
     let stalls: Vec<types::Stall> = stalls.collect();
-    let changed_steps = follows
-        .iter()
-        .filter(|step| step.share_differs || step.wait_differs);
+    let changed_steps = follows.iter().filter(|step| step.share_differs || step.wait_differs);
     let changed = changed_steps.count() + stalls.iter().filter(|stall| stall.differs).count();
     let time = |time: i64| instant(time).filter(|_| log.cases() > 0);
     types::Drift {
@@ -143,15 +135,8 @@ fn end(log: &Log, gap: i64) -> (i64, usize) {
             newest.push(Reverse(*time));
         }
     });
-    let newest: Vec<i64> = newest
-        .into_sorted_vec()
-        .into_iter()
-        .map(|time| time.0)
-        .collect();
-    let strays = newest
-        .windows(2)
-        .rposition(|two| two[0] - two[1] > gap)
-        .map_or(0, |at| at + 1);
+    let newest: Vec<i64> = newest.into_sorted_vec().into_iter().map(|time| time.0).collect();
+    let strays = newest.windows(2).rposition(|two| two[0] - two[1] > gap).map_or(0, |at| at + 1);
     (newest.get(strays).copied().unwrap_or(i64::MIN), strays)
 }
 
@@ -159,11 +144,7 @@ fn end(log: &Log, gap: i64) -> (i64, usize) {
 fn stalls(log: &Log, periods: Periods, steps: &[Step]) -> Vec<(Activity, Stall)> {
     let mut stalls: Vec<Option<Stall>> = log.names().iter().map(|_| None).collect();
     for of_one in steps.chunk_by(|a, b| a.from == b.from) {
-        let mut waits: Vec<i64> = of_one
-            .iter()
-            .flat_map(|step| &step.waits[0])
-            .copied()
-            .collect();
+        let mut waits: Vec<i64> = of_one.iter().flat_map(|step| &step.waits[0]).copied().collect();
         if waits.len() as u64 >= LEAST {
             let rank = (waits.len() * 95).div_ceil(100) - 1;
             stalls[of_one[0].from as usize] = Some(Stall {
@@ -187,9 +168,7 @@ fn stalls(log: &Log, periods: Periods, steps: &[Step]) -> Vec<(Activity, Stall)>
         }
     });
     let stalls = (0..).zip(stalls);
-    stalls
-        .filter_map(|(activity, stall)| Some((activity, stall?)))
-        .collect()
+    stalls.filter_map(|(activity, stall)| Some((activity, stall?))).collect()
 }
 
 /// The steps that were completed in either period.

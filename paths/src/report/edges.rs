@@ -38,13 +38,7 @@ impl Edges {
                 let place = places.at(two[0], two[1]);
                 if *place == Places::NONE {
                     *place = pairs.len() as u32;
-                    pairs.push(Pair {
-                        from: two[0],
-                        to: two[1],
-                        events: 0,
-                        cases: 0,
-                        last: 0,
-                    });
+                    pairs.push(Pair { from: two[0], to: two[1], events: 0, cases: 0, last: 0 });
                 }
                 let pair = &mut pairs[*place as usize];
                 pair.events += 1;
@@ -95,10 +89,7 @@ impl Places {
     pub const NONE: u32 = u32::MAX;
 
     pub fn new(size: usize) -> Places {
-        Places {
-            size,
-            rows: vec![Vec::new(); size],
-        }
+        Places { size, rows: vec![Vec::new(); size] }
     }
 
     #[inline]
@@ -139,10 +130,8 @@ pub(super) fn dwell(log: &Log) -> BTreeMap<String, Timings> {
         events[pair.from as usize] += pair.events;
     }
     let mut rest = &mut durations[..];
-    let found: Vec<Timings> = events
-        .into_iter()
-        .map(|events| statistics(part(&mut rest, events)))
-        .collect();
+    let found: Vec<Timings> =
+        events.into_iter().map(|events| statistics(part(&mut rest, events))).collect();
     by_name(log, found, |found| (found.n > 0).then_some(found))
 }
 
@@ -161,23 +150,12 @@ pub(super) fn bottlenecks(log: &Log) -> Bottlenecks {
         .map(|pair| {
             let durations = part(&mut rest, pair.events);
             durations.sort_unstable();
-            Ranked {
-                pair: *pair,
-                sum: sum(durations),
-                median_twice: median_twice(durations),
-            }
+            Ranked { pair: *pair, sum: sum(durations), median_twice: median_twice(durations) }
         })
         .collect();
     let row = |wait: &Ranked, value: i128| {
-        let Pair {
-            from, to, events, ..
-        } = wait.pair;
-        Wait(
-            log.name(from).to_owned(),
-            log.name(to).to_owned(),
-            events as u64,
-            seconds(value),
-        )
+        let Pair { from, to, events, .. } = wait.pair;
+        Wait(log.name(from).to_owned(), log.name(to).to_owned(), events as u64, seconds(value))
     };
     // The sort is stable, so equal waits stay in the order of their names.
     waits.sort_by_key(|wait| Reverse(wait.sum));
@@ -185,14 +163,6 @@ pub(super) fn bottlenecks(log: &Log) -> Bottlenecks {
     let least = log.cases().div_ceil(100).max(10);
     waits.retain(|wait| wait.pair.events >= least);
     waits.sort_by_key(|wait| (Reverse(wait.median_twice), wait.pair.from, wait.pair.to));
-    let by_median_wait = waits
-        .iter()
-        .take(MOST)
-        .map(|w| row(w, w.median_twice / 2))
-        .collect();
-    Bottlenecks {
-        by_total_wait,
-        by_median_wait,
-        min_n_for_median_rank: least as u64,
-    }
+    let by_median_wait = waits.iter().take(MOST).map(|w| row(w, w.median_twice / 2)).collect();
+    Bottlenecks { by_total_wait, by_median_wait, min_n_for_median_rank: least as u64 }
 }

@@ -21,11 +21,7 @@ struct Flows {
 
 impl Flows {
     fn new(end: Activity, steps: usize) -> Flows {
-        Flows {
-            links: HashMap::new(),
-            end,
-            steps,
-        }
+        Flows { links: HashMap::new(), end, steps }
     }
 
     fn add(&mut self, path: impl Iterator<Item = Activity>) {
@@ -42,12 +38,7 @@ impl Flows {
         let mut links: Vec<_> = self.links.into_iter().collect();
         links.sort_unstable();
         let rows = links.into_iter().map(|((step, from, to), n)| {
-            Link(
-                step as u64,
-                log.name(from).to_owned(),
-                log.name(to).to_owned(),
-                n,
-            )
+            Link(step as u64, log.name(from).to_owned(), log.name(to).to_owned(), n)
         });
         rows.collect()
     }
@@ -77,11 +68,7 @@ pub(super) fn paths_from(log: &Log, anchor: Option<&str>) -> Option<AnchoredFlow
         cases += 1;
         flows.add(activities[at..].iter().copied());
     });
-    Some(AnchoredFlows {
-        anchor: anchor.to_owned(),
-        cases,
-        links: flows.rows(log),
-    })
+    Some(AnchoredFlows { anchor: anchor.to_owned(), cases, links: flows.rows(log) })
 }
 
 pub(super) fn paths_to(log: &Log, anchor: Option<&str>) -> Option<AnchoredFlows> {
@@ -92,11 +79,7 @@ pub(super) fn paths_to(log: &Log, anchor: Option<&str>) -> Option<AnchoredFlows>
         cases += 1;
         flows.add(activities[..=at].iter().rev().copied());
     });
-    Some(AnchoredFlows {
-        anchor: anchor.to_owned(),
-        cases,
-        links: flows.rows(log),
-    })
+    Some(AnchoredFlows { anchor: anchor.to_owned(), cases, links: flows.rows(log) })
 }
 
 /// For each link to `__END__`, counts the paths that are still open rather than finished.

@@ -22,10 +22,7 @@ struct Counts {
 
 impl Counts {
     fn new(steps: usize, with_progress: bool) -> Counts {
-        Counts {
-            stopped: vec![0; steps],
-            in_progress: with_progress.then(|| vec![0; steps]),
-        }
+        Counts { stopped: vec![0; steps], in_progress: with_progress.then(|| vec![0; steps]) }
     }
 
     fn add(&mut self, step: usize, is_in_progress: bool) {
@@ -65,10 +62,7 @@ pub(super) fn report(scope: Scope<'_>, asked: &Funnel) -> Result<Vec<types::Funn
         }
         None => vec![FunnelMode::Loose, FunnelMode::Strict],
     };
-    modes
-        .into_iter()
-        .map(|mode| in_mode(scope, asked, mode))
-        .collect()
+    modes.into_iter().map(|mode| in_mode(scope, asked, mode)).collect()
 }
 
 /// Whether the report includes `in_progress`. Queries without these options omit it, for backward compatibility.
@@ -98,10 +92,7 @@ pub(super) fn in_progress(scope: Scope<'_>, asked: &Funnel) -> Result<Vec<u64>, 
 /// because cases that dropped off earlier never joined the group.
 pub(super) fn grouped_late(scope: Scope<'_>, asked: &Funnel) -> Result<u64, ReportError> {
     let zone = scope.query.zone();
-    let axis = asked
-        .by
-        .as_ref()
-        .map(|by| Axis::new(scope, by, &zone, query::Counts::Events));
+    let axis = asked.by.as_ref().map(|by| Axis::new(scope, by, &zone, query::Counts::Events));
     let Some(axis @ Axis::Property(Reader::Own(_) | Reader::Latest(_))) = axis else {
         return Ok(0);
     };
@@ -170,25 +161,14 @@ fn in_mode(
             None => None,
         },
     };
-    let mut splitter = Splitter {
-        scope,
-        walker,
-        split_at: asked.split_at,
-        empty,
-        overall,
-    };
+    let mut splitter = Splitter { scope, walker, split_at: asked.split_at, empty, overall };
     let over = over.map(|axis| splitter.side(axis, None));
     let by = by.map(|axis| splitter.side(axis, over.as_ref()));
-    found.periods = over
-        .as_ref()
-        .map(|over| describe(over, &splitter.count(&[over])));
+    found.periods = over.as_ref().map(|over| describe(over, &splitter.count(&[over])));
     found.groups = by.as_ref().map(|by| describe(by, &splitter.count(&[by])));
     if let (Some(by), Some(over), Some(groups)) = (&by, &over, &mut found.groups) {
         let counts = splitter.count(&[by, over]);
-        for (group, counts) in groups
-            .iter_mut()
-            .zip(counts.chunks(over.1.entries.len().max(1)))
-        {
+        for (group, counts) in groups.iter_mut().zip(counts.chunks(over.1.entries.len().max(1))) {
             group.periods = Some(describe(over, counts));
         }
     }
@@ -222,16 +202,14 @@ type Side = (Axis, Layout);
 
 fn describe((_, layout): &Side, counts: &[Counts]) -> Vec<FunnelGroup> {
     let entries = layout.entries.iter().zip(counts);
-    entries
-        .map(|(entry, counts)| counts.describe(entry))
-        .collect()
+    entries.map(|(entry, counts)| counts.describe(entry)).collect()
 }
 
 /// The position of a group and period in a table that is stored row by row.
 fn position(sides: &[&Side], code: impl Fn(&Axis) -> i64) -> usize {
-    sides.iter().fold(0, |row, (axis, layout)| {
-        row * layout.entries.len() + layout.place(code(axis))
-    })
+    sides
+        .iter()
+        .fold(0, |row, (axis, layout)| row * layout.entries.len() + layout.place(code(axis)))
 }
 
 /// Counts a case once in each period in which it entered, so that later attempts never change an earlier period.
@@ -248,12 +226,7 @@ struct Splitter<'a> {
 impl Splitter<'_> {
     /// Visits a case's best attempt in each of its periods, and says whether that is in progress.
     fn attempts(&mut self, sides: &[&Side], mut visit: impl FnMut(&Case<'_>, &[usize], bool)) {
-        let times = Vec::from_iter(
-            sides
-                .iter()
-                .copied()
-                .filter(|(axis, _)| axis.is_event_time()),
-        );
+        let times = Vec::from_iter(sides.iter().copied().filter(|(axis, _)| axis.is_event_time()));
         let (mut period_of, mut periods, mut steps) = (Vec::new(), Vec::new(), Vec::new());
         let walker = &mut self.walker;
         self.scope.each(|case| {
@@ -265,9 +238,7 @@ impl Splitter<'_> {
             periods.sort_unstable();
             periods.dedup();
             for period in periods.drain(..) {
-                walker
-                    .walk(case, |at| period_of[at] == period)
-                    .clone_into(&mut steps);
+                walker.walk(case, |at| period_of[at] == period).clone_into(&mut steps);
                 visit(case, &steps, walker.is_in_progress(case));
             }
         });
@@ -277,8 +248,7 @@ impl Splitter<'_> {
     fn side(&mut self, axis: Axis, periods: Option<&Side>) -> Side {
         let (mut tally, mut number, split_at) = (Tally::new(&axis), 0, self.split_at);
         if axis.is_event_time() {
-            self.scope
-                .each(|case| tally.add_events(case, self.walker.entries(case), 0));
+            self.scope.each(|case| tally.add_events(case, self.walker.entries(case), 0));
         } else {
             for &(code, ..) in &self.overall {
                 number += 1;
@@ -296,10 +266,7 @@ impl Splitter<'_> {
     }
 
     fn count(&mut self, sides: &[&Side]) -> Vec<Counts> {
-        let size = sides
-            .iter()
-            .map(|(_, layout)| layout.entries.len())
-            .product();
+        let size = sides.iter().map(|(_, layout)| layout.entries.len()).product();
         let (mut counts, split_at) = (vec![self.empty.clone(); size], self.split_at);
         if let [(axis, layout)] = sides
             && !axis.is_event_time()

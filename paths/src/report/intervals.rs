@@ -41,9 +41,7 @@ pub(super) fn report(log: &Log) -> Intervals {
         dfg_wait.insert(name, statistics(&mut waits));
     }
     Intervals {
-        service: by_name(log, service, |mut all| {
-            (!all.is_empty()).then(|| statistics(&mut all))
-        }),
+        service: by_name(log, service, |mut all| (!all.is_empty()).then(|| statistics(&mut all))),
         dfg_wait,
         overlapping,
         unclipped_mean: unclipped,

@@ -42,10 +42,7 @@ impl Tests {
 
     /// Applies Holm's correction once all tests have been added.
     pub fn judged(self) -> Judged {
-        Judged {
-            counts: chance::holm(&self.0, LEVEL),
-            tests: self.0,
-        }
+        Judged { counts: chance::holm(&self.0, LEVEL), tests: self.0 }
     }
 }
 

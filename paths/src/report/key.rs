@@ -46,9 +46,7 @@ impl<T: DeserializeOwned> Key<T> {
     /// # Errors
     /// The report is missing or doesn't match its type.
     pub fn read(&self, reports: &Value) -> Result<T, ReadError> {
-        let report = reports
-            .get(self.name)
-            .ok_or(ReadError::Missing(self.name))?;
+        let report = reports.get(self.name).ok_or(ReadError::Missing(self.name))?;
         T::deserialize(report).map_err(|error| ReadError::Format(self.name, error))
     }
 }

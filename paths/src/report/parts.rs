@@ -12,15 +12,8 @@ use std::cell::OnceCell;
 use std::collections::HashSet;
 
 /// The reports that apply the query's `where` to events themselves. They read cases through [`Scope::each`].
-const COUNTING: [&str; 7] = [
-    "totals",
-    "pivot",
-    "funnel",
-    "cohorts",
-    "retention",
-    "incomplete",
-    "attribution",
-];
+const COUNTING: [&str; 7] =
+    ["totals", "pivot", "funnel", "cohorts", "retention", "incomplete", "attribution"];
 
 /// Which parts of a query are applied before a report sees the log.
 #[derive(Clone, Copy)]
@@ -54,10 +47,7 @@ impl Narrowing {
             "totals" => Some(query.totals_counting()),
             _ => None,
         };
-        let cells = query
-            .filter
-            .iter()
-            .filter_map(|filter| filter.cell.as_ref());
+        let cells = query.filter.iter().filter_map(|filter| filter.cell.as_ref());
         let cells = cells.map(|cell| query.cell_counting(cell));
         let countings: Vec<Counting<'_>> = own.into_iter().chain(cells).collect();
         let mut filters = query.filter.iter().flat_map(Filter::parts);
@@ -103,13 +93,10 @@ impl Part {
         filter::check_size(&query.filter)?;
         let shown = shown(whole, how.cuts, how.repeats == Repeats::Tested);
         let scope = whole.on(shown.as_ref());
-        let filters = query
-            .filter
-            .iter()
-            .map(|filter| match how.defers_properties {
-                true => filter.without_event_tests(),
-                false => filter.clone(),
-            });
+        let filters = query.filter.iter().map(|filter| match how.defers_properties {
+            true => filter.without_event_tests(),
+            false => filter.clone(),
+        });
         let (elsewhere, here): (Vec<Filter>, Vec<Filter>) =
             filters.partition(|one| match how.repeats {
                 _ if one.applies_where() => false,
@@ -142,10 +129,7 @@ fn shown(whole: Scope<'_>, cuts: bool, merges: bool) -> Option<Log> {
     if !cuts && !merges && query.hide.is_empty() && query.model.is_none() {
         return None;
     }
-    let (visible, times) = (
-        filter::visible(log, query),
-        query.during.resolve(&query.zone()),
-    );
+    let (visible, times) = (filter::visible(log, query), query.during.resolve(&query.zone()));
     let is_shown = |case: &Case<'_>, at: usize| {
         let is_merged = merges && at > 0 && case.activities[at - 1] == case.activities[at];
         visible[case.activities[at] as usize]
@@ -202,10 +186,7 @@ pub(super) struct Parts<'a> {
 
 impl<'a> Parts<'a> {
     pub fn new(log: &'a Log, query: &'a Query) -> Parts<'a> {
-        Parts {
-            whole: Scope::new(log, query),
-            parts: Default::default(),
-        }
+        Parts { whole: Scope::new(log, query), parts: Default::default() }
     }
 
     /// The query applied to the log before any filter.
@@ -239,9 +220,7 @@ pub(super) fn with_summed<T>(
     let reads_amounts =
         |part: &Filter| part.cell.is_some() || part.credited.is_some() || part.converted_with_value;
     let mut query = scope.query.clone();
-    query
-        .filter
-        .retain(|filter| !filter.parts().into_iter().any(reads_amounts));
+    query.filter.retain(|filter| !filter.parts().into_iter().any(reads_amounts));
     let how = Narrowing {
         cuts: counting.is_some() && query.during.is_bounded(),
         defers_properties: counting.is_some_and(|one| one.counts == Counts::Events),
@@ -250,11 +229,7 @@ pub(super) fn with_summed<T>(
     let whole = Scope::new(scope.whole, &query);
     let part = Part::new(whole, how)?;
     let shown = whole.on(part.shown.as_ref());
-    read(
-        part.selected
-            .as_deref()
-            .map_or(shown, |selected| shown.only(selected)),
-    )
+    read(part.selected.as_deref().map_or(shown, |selected| shown.only(selected)))
 }
 
 /// Returns the events and cases that a query selects, or `None` if it selects the whole log.
@@ -281,9 +256,7 @@ pub fn excluding(log: &Log, exclude: &[Where]) -> Log {
         accepted[0] &= !is_of_event(property) || wanted.lists_missing();
         Test::Value(Reader::new(log, property, Counts::Events), accepted)
     };
-    let each = exclude
-        .iter()
-        .map(|one| Test::All(one.0.iter().map(test).collect()));
+    let each = exclude.iter().map(|one| Test::All(one.0.iter().map(test).collect()));
     let test = Test::Any(each.collect());
     log.without(|case, event| test.holds(case, event))
 }

@@ -141,9 +141,7 @@ impl Grid {
             let facts = Facts {
                 number,
                 customer: customers.number(case),
-                converted: goals
-                    .as_ref()
-                    .is_some_and(|goals| goals.first(case).is_some()),
+                converted: goals.as_ref().is_some_and(|goals| goals.first(case).is_some()),
                 is_open: exits.as_ref().is_some_and(|exits| exits.is_open(case)),
                 has_dropped: has_dropped(case),
                 is_merged: case.is_merged(),
@@ -163,9 +161,7 @@ impl Grid {
                     }
                 }
             } else {
-                grid.update(place(case, 0), |cell| {
-                    cell.add(&facts, case.times.len(), true)
-                });
+                grid.update(place(case, 0), |cell| cell.add(&facts, case.times.len(), true));
             }
             counter.each_amount(case, |counted, amount| {
                 if let Some(amount) = amount.number() {
@@ -198,10 +194,7 @@ impl Grid {
             dropped: (self.has_goals || self.has_ends).then_some(cell.dropped.into()),
             merged: (merged > 0).then_some(merged),
             converted: self.has_goals.then_some(converted),
-            conversion: self
-                .has_goals
-                .then(|| share(converted, cases - merged))
-                .flatten(),
+            conversion: self.has_goals.then(|| share(converted, cases - merged)).flatten(),
             value: self.has_measure.then(|| cell.value.amounts()),
             wait: None,
             duration: None,
@@ -215,28 +208,21 @@ impl Grid {
                 }
             }
             found.wait = Some(spread(&mut waits));
-            found.duration = Some(spread(&mut std::mem::take(
-                &mut self.cells[index].durations,
-            )));
+            found.duration = Some(spread(&mut std::mem::take(&mut self.cells[index].durations)));
         }
         Some(found)
     }
 
     fn row(&mut self, row: usize) -> PivotRow {
         PivotRow {
-            cells: (0..self.columns)
-                .map(|column| self.cell(row, column))
-                .collect(),
+            cells: (0..self.columns).map(|column| self.cell(row, column)).collect(),
             all: self.cell(row, self.columns),
         }
     }
 }
 
 pub(super) fn report(scope: Scope<'_>, asked: &Pivot) -> Result<types::Pivot, ReportError> {
-    let zone = asked
-        .time_zone
-        .clone()
-        .unwrap_or_else(|| scope.query.zone());
+    let zone = asked.time_zone.clone().unwrap_or_else(|| scope.query.zone());
     let counting = scope.query.pivot_counting();
     let axis = |by| Axis::new(scope, by, &zone, counting.counts);
     let (row_axis, column_axis) = (axis(&asked.rows), asked.columns.as_ref().map(axis));
@@ -249,9 +235,7 @@ pub(super) fn report(scope: Scope<'_>, asked: &Pivot) -> Result<types::Pivot, Re
     let varies = row_axis.is_per_event() || column_axis.as_ref().is_some_and(Axis::is_per_event);
     let timings = asked.timings.unwrap_or(true);
     let place = |case: &Case<'_>, at: usize| {
-        let column = column_axis
-            .as_ref()
-            .map(|axis| columns.place(axis.code(case, at)));
+        let column = column_axis.as_ref().map(|axis| columns.place(axis.code(case, at)));
         (rows.place(row_axis.code(case, at)), column.unwrap_or(width))
     };
     let mut grid = Grid::count(scope, &counter, (height, width), timings, varies, place);
@@ -277,11 +261,7 @@ fn layout(
     let (mut tally, mut number) = (Tally::new(axis), 0);
     scope.each(|case| {
         number += 1;
-        tally.add_events(
-            case,
-            counter.events(case).map(|counted| counted.located_by),
-            number,
-        );
+        tally.add_events(case, counter.events(case).map(|counted| counted.located_by), number);
     });
     // A rank with its own measure takes the slower path, which validates that measure.
     let is_by_events = |rank: &Rank| rank.metric == Metric::Times && rank.measure.is_none();
@@ -289,24 +269,15 @@ fn layout(
         tally.rank_by_events();
     } else if let Some((rank, codes)) = rank.zip(tally.unordered()) {
         let measure = rank.measure.clone().or_else(|| scope.query.measure.clone());
-        let query = Query {
-            measure,
-            ..scope.query.clone()
-        };
+        let query = Query { measure, ..scope.query.clone() };
         let counter = Counter::new(scope.asking(&query), scope.query.pivot_counting())?;
         let timings = matches!(rank.metric, Metric::Wait | Metric::Duration);
         let place = |case: &Case<'_>, at: usize| {
             let code = axis.code(case, at) as usize;
             (codes.partition_point(|other| *other < code), 0)
         };
-        let mut grid = Grid::count(
-            scope,
-            &counter,
-            (codes.len(), 0),
-            timings,
-            axis.is_per_event(),
-            place,
-        );
+        let mut grid =
+            Grid::count(scope, &counter, (codes.len(), 0), timings, axis.is_per_event(), place);
         let sizes = (0..codes.len()).map(|row| size(grid.cell(row, 0)?, rank.metric));
         let scores = sizes.map(|size| size.map_or(-1, |size| (size.abs() * 1e6) as i128));
         tally.scores = codes.iter().copied().zip(scores).collect();

@@ -39,10 +39,7 @@ impl<'a> Scope<'a> {
 
     /// The same query applied to a part of the log, if there is one.
     pub fn on(self, part: Option<&'a Log>) -> Scope<'a> {
-        Scope {
-            log: part.unwrap_or(self.log),
-            ..self
-        }
+        Scope { log: part.unwrap_or(self.log), ..self }
     }
 
     /// Another query applied to the same cases.
@@ -52,10 +49,7 @@ impl<'a> Scope<'a> {
 
     /// The same query applied to some of the log's cases.
     pub fn only(self, selected: &'a [bool]) -> Scope<'a> {
-        Scope {
-            selected: Some(selected),
-            ..self
-        }
+        Scope { selected: Some(selected), ..self }
     }
 
     /// Visits the cases that count.
@@ -88,9 +82,7 @@ impl<'a> Scope<'a> {
         let (goals, exits) = (self.goals(), self.known_exits());
         Box::new(move |case| {
             !case.is_merged()
-                && goals
-                    .as_ref()
-                    .is_none_or(|goals| goals.first(case).is_none())
+                && goals.as_ref().is_none_or(|goals| goals.first(case).is_none())
                 && exits.as_ref().is_none_or(|exits| !exits.is_open(case))
         })
     }
@@ -150,11 +142,7 @@ impl Goals {
 
     /// Whether a case reaches a goal with the event at this position.
     pub fn is_at(&self, case: &Case<'_>, event: usize) -> bool {
-        let is_last = || {
-            !case.activities[event + 1..]
-                .iter()
-                .any(|later| self.contains(*later))
-        };
+        let is_last = || !case.activities[event + 1..].iter().any(|later| self.contains(*later));
         self.contains(case.activities[event])
             && match case.whose.ending {
                 Ending::Unknown => true,
@@ -164,9 +152,7 @@ impl Goals {
 
     /// The position at which a case converted.
     pub fn first(&self, case: &Case<'_>) -> Option<usize> {
-        (0..case.times.len())
-            .find(|event| self.is_at(case, *event))
-            .filter(|_| !case.is_merged())
+        (0..case.times.len()).find(|event| self.is_at(case, *event)).filter(|_| !case.is_merged())
     }
 }
 

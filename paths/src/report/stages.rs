@@ -39,13 +39,10 @@ pub(super) fn report(log: &Log, rules: &[(String, String)]) -> Result<Stages, Re
     });
     let named = |all: Vec<Vec<i64>>| -> BTreeMap<String, Timings> {
         let pairs = names.iter().zip(all).filter(|(_, all)| !all.is_empty());
-        pairs
-            .map(|(name, mut all)| ((*name).to_owned(), statistics(&mut all)))
-            .collect()
+        pairs.map(|(name, mut all)| ((*name).to_owned(), statistics(&mut all))).collect()
     };
-    let transitions = transitions
-        .into_iter()
-        .map(|((a, b), n)| PairCount(a.to_owned(), b.to_owned(), n));
+    let transitions =
+        transitions.into_iter().map(|((a, b), n)| PairCount(a.to_owned(), b.to_owned(), n));
     Ok(Stages {
         rules: rules.to_vec(),
         visits: named(visits),
@@ -68,14 +65,9 @@ fn stages<'a>(
     };
     let mut expressions = Vec::new();
     for (stage, expression) in rules {
-        let wrong = |why: regex::Error| ReportError::Stage {
-            stage: stage.clone(),
-            why: why.to_string(),
-        };
-        let built = RegexBuilder::new(expression)
-            .size_limit(LARGEST)
-            .build()
-            .map_err(wrong)?;
+        let wrong =
+            |why: regex::Error| ReportError::Stage { stage: stage.clone(), why: why.to_string() };
+        let built = RegexBuilder::new(expression).size_limit(LARGEST).build().map_err(wrong)?;
         expressions.push((built, place(stage)));
     }
     let other = place(OTHER);

@@ -15,13 +15,9 @@ pub(crate) fn micros(seconds: f64) -> i64 {
 /// A number of millionths as a decimal.
 pub(super) fn decimal(micros: i128) -> f64 {
     let sign = if micros < 0 { "-" } else { "" };
-    let (whole, rest) = (
-        micros.unsigned_abs() / 1_000_000,
-        micros.unsigned_abs() % 1_000_000,
-    );
+    let (whole, rest) = (micros.unsigned_abs() / 1_000_000, micros.unsigned_abs() % 1_000_000);
     let text = format!("{sign}{whole}.{rest:06}");
-    text.parse()
-        .expect("digits around a point are a valid number")
+    text.parse().expect("digits around a point are a valid number")
 }
 
 /// `part / whole` rounded to six decimals, or `None` if `whole` is 0.
@@ -63,9 +59,7 @@ pub(super) fn timings(durations: &mut [i64]) -> Timings {
 
 /// The `median`, `mean` and `p95` of durations, which are null if there are none.
 pub(super) fn spread(durations: &mut [i64]) -> Spread {
-    let Timings {
-        median, mean, p95, ..
-    } = timings(durations);
+    let Timings { median, mean, p95, .. } = timings(durations);
     Spread { median, mean, p95 }
 }
 
@@ -144,10 +138,7 @@ mod tests {
 
     #[test]
     fn sums_beyond_what_a_double_counts_keep_their_digits() {
-        assert_eq!(
-            json!(seconds(9_749_001_412_691_000)).to_string(),
-            "9749001412.691"
-        );
+        assert_eq!(json!(seconds(9_749_001_412_691_000)).to_string(), "9749001412.691");
         assert_eq!(json!(seconds(-1)).to_string(), "-1e-6");
         assert_eq!(json!(share(1, 3)).to_string(), "0.333333");
         assert_eq!(json!(share(2, 3)).to_string(), "0.666667");

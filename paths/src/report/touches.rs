@@ -76,15 +76,10 @@ impl Channels {
                 && self.selected.holds(case, *event)
         };
         match &self.measure {
-            Some(measure) => measure
-                .of_events(case, &self.goals.activities)
-                .filter(counts)
-                .collect(),
-            None => period
-                .clone()
-                .map(|event| (event, Amount::Missing))
-                .filter(counts)
-                .collect(),
+            Some(measure) => {
+                measure.of_events(case, &self.goals.activities).filter(counts).collect()
+            }
+            None => period.clone().map(|event| (event, Amount::Missing)).filter(counts).collect(),
         }
     }
 
@@ -103,8 +98,7 @@ impl Channels {
             && self.eligible.holds(case, last);
         let end = last + 1;
         counts.then(|| {
-            self.channels(case, self.lookback(case, end, self.period.start)..end)
-                .collect()
+            self.channels(case, self.lookback(case, end, self.period.start)..end).collect()
         })
     }
 
@@ -150,10 +144,7 @@ impl Channels {
     pub fn number(&self, log: &Log, name: &str) -> Option<u32> {
         match self.source {
             Source::Activity => log.number(name),
-            _ => log
-                .values()
-                .position(|text| text == name)
-                .map(|at| at as u32),
+            _ => log.values().position(|text| text == name).map(|at| at as u32),
         }
     }
 }
@@ -178,12 +169,10 @@ pub(super) fn report(
         let mut counted: BTreeSet<(&str, &str)> = BTreeSet::new();
         for (goal, amount) in channels.conversions(case) {
             let touches: Vec<u32> = channels.touches(case, goal).collect();
-            let first = touches.first().map_or(("total", "unattributed"), |touch| {
-                ("first_touch", name(touch))
-            });
-            let last = touches
-                .last()
-                .map_or(first, |touch| ("last_touch", name(touch)));
+            let first = touches
+                .first()
+                .map_or(("total", "unattributed"), |touch| ("first_touch", name(touch)));
+            let last = touches.last().map_or(first, |touch| ("last_touch", name(touch)));
             for key in [("total", "all"), first, last] {
                 *cases.entry(key).or_default() += u64::from(counted.insert(key));
             }
@@ -215,17 +204,10 @@ pub(super) fn report(
     }
     let mut found = touches.attribute();
     found.paths = paths;
-    if scope
-        .query
-        .attribution
-        .iter()
-        .any(|asked| asked.count_cases)
-    {
+    if scope.query.attribution.iter().any(|asked| asked.count_cases) {
         let all = found.cases.get_or_insert_default();
         for ((model, channel), count) in cases {
-            all.entry(model.to_owned())
-                .or_default()
-                .insert(channel.to_owned(), count);
+            all.entry(model.to_owned()).or_default().insert(channel.to_owned(), count);
         }
     }
     found.unattributed = Some(untouched.conversions);

@@ -10,9 +10,7 @@ const FILE: &str = "console/src/api/path-reports.ts";
 const REGENERATE: &str = "SOJOURN_UPDATE=1 cargo test --workspace --lib report::typescript";
 
 fn schema() -> Value {
-    let generator = SchemaSettings::draft2020_12()
-        .for_serialize()
-        .into_generator();
+    let generator = SchemaSettings::draft2020_12().for_serialize().into_generator();
     generator.into_root_schema_for::<Reports>().to_value()
 }
 
@@ -22,9 +20,7 @@ fn entries(object: &Value) -> impl Iterator<Item = (&String, &Value)> {
 
 fn comment(schema: &Value, indent: &str) -> String {
     let text = schema["description"].as_str();
-    text.map_or_else(String::new, |text| {
-        format!("{indent}/** {} */\n", text.replace('\n', " "))
-    })
+    text.map_or_else(String::new, |text| format!("{indent}/** {} */\n", text.replace('\n', " ")))
 }
 
 fn declaration(name: &str, schema: &Value) -> String {
@@ -33,18 +29,11 @@ fn declaration(name: &str, schema: &Value) -> String {
         return format!("\n{comment}export type {name} = {};\n", union(schema));
     }
     let lines = entries(&schema["properties"]).map(|(key, field)| line(schema, key, field));
-    format!(
-        "\n{comment}export interface {name} {{\n{}}}\n",
-        lines.collect::<String>()
-    )
+    format!("\n{comment}export interface {name} {{\n{}}}\n", lines.collect::<String>())
 }
 
 fn line(object: &Value, key: &str, field: &Value) -> String {
-    format!(
-        "{}  {};\n",
-        comment(field, "  "),
-        property(object, key, field)
-    )
+    format!("{}  {};\n", comment(field, "  "), property(object, key, field))
 }
 
 /// The schema of every `Option` allows null, but one that is omitted when `None` is never null unless it is marked so.
@@ -88,9 +77,8 @@ fn of_kind(kind: &Value, schema: &Value) -> String {
         }
         Some("object") => {
             let fields = entries(&schema["properties"]);
-            let fields: Vec<String> = fields
-                .map(|(key, field)| property(schema, key, field))
-                .collect();
+            let fields: Vec<String> =
+                fields.map(|(key, field)| property(schema, key, field)).collect();
             format!("{{ {} }}", fields.join("; "))
         }
         _ => panic!("cannot express this schema in TypeScript: {schema}"),
@@ -123,18 +111,13 @@ fn the_console_has_the_current_types() {
         std::fs::write(&file, &expected).expect(FILE);
     }
     let found = std::fs::read_to_string(&file).expect(FILE);
-    assert!(
-        found == expected,
-        "{FILE} is out of date; regenerate it with: {REGENERATE}"
-    );
+    assert!(found == expected, "{FILE} is out of date; regenerate it with: {REGENERATE}");
 }
 
 #[test]
 fn every_report_has_a_type() {
     let schema = schema();
-    let typed: Vec<&str> = entries(&schema["properties"])
-        .map(|(name, _)| name.as_str())
-        .collect();
+    let typed: Vec<&str> = entries(&schema["properties"]).map(|(name, _)| name.as_str()).collect();
     let mut names: Vec<&str> = NAMES.into_iter().filter(|name| *name != "all").collect();
     names.sort_unstable();
     assert_eq!(typed, names);

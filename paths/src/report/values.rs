@@ -59,20 +59,14 @@ impl Test {
     /// One test for each condition.
     pub fn each(log: &Log, conditions: &Where, counts: Counts) -> Vec<Test> {
         let each = conditions.0.iter();
-        each.map(|(property, wanted)| Test::value(log, property, wanted, counts))
-            .collect()
+        each.map(|(property, wanted)| Test::value(log, property, wanted, counts)).collect()
     }
 
     /// The tests for a query's `where` and `when`.
     pub fn of_query(scope: Scope<'_>, counts: Counts) -> Vec<Test> {
         let Scope { log, query, .. } = scope;
-        let when = query
-            .when
-            .is_bounded()
-            .then(|| Test::Time(query.when.resolve(&query.zone())));
-        when.into_iter()
-            .chain(Test::each(log, &query.where_, counts))
-            .collect()
+        let when = query.when.is_bounded().then(|| Test::Time(query.when.resolve(&query.zone())));
+        when.into_iter().chain(Test::each(log, &query.where_, counts)).collect()
     }
 
     pub fn value(log: &Log, property: &Property, wanted: &Wanted, counts: Counts) -> Test {

@@ -56,10 +56,7 @@ impl Variants {
         for place in &mut of_case {
             *place = sorted[*place as usize];
         }
-        Variants {
-            all: all.into_iter().map(|(variant, _)| variant).collect(),
-            of_case,
-        }
+        Variants { all: all.into_iter().map(|(variant, _)| variant).collect(), of_case }
     }
 
     pub fn len(&self) -> usize {
@@ -112,11 +109,7 @@ pub(super) fn report(log: &Log, listed: Option<usize>) -> types::Variants {
         let times = statistics(&mut durations);
         // Every variant has a case, so none of these is missing.
         types::Variant {
-            path: variant
-                .path
-                .iter()
-                .map(|activity| log.name(*activity).to_owned())
-                .collect(),
+            path: variant.path.iter().map(|activity| log.name(*activity).to_owned()).collect(),
             count: variant.cases,
             cum_share: share(covered, log.cases() as u64).unwrap_or_default(),
             mean: times.mean.unwrap_or_default(),

@@ -11,9 +11,7 @@ use std::ops::Range;
 pub(super) fn report(scope: Scope<'_>, asked: &Volume) -> Result<types::Volume, ReportError> {
     let periods = periods(scope, asked)?;
     // Ranges may overlap, so count between neighbouring bounds and add up afterwards.
-    let bounds = periods
-        .iter()
-        .flat_map(|(_, range)| [range.start, range.end]);
+    let bounds = periods.iter().flat_map(|(_, range)| [range.start, range.end]);
     let mut bounds: Vec<i64> = bounds.collect();
     bounds.sort_unstable();
     bounds.dedup();
@@ -43,10 +41,7 @@ pub(super) fn report(scope: Scope<'_>, asked: &Volume) -> Result<types::Volume, 
             converted: goals.is_some().then(|| sum(2)),
         }
     });
-    Ok(types::Volume {
-        open,
-        periods: rows.collect(),
-    })
+    Ok(types::Volume { open, periods: rows.collect() })
 }
 
 /// A time range, with its key if it is a calendar period.

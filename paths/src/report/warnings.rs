@@ -32,37 +32,18 @@ pub struct Warning {
 
 impl Warning {
     fn new(kind: &'static str, message: String) -> Warning {
-        Warning {
-            kind,
-            name: None,
-            message,
-            affects_filter: false,
-        }
+        Warning { kind, name: None, message, affects_filter: false }
     }
 
     fn about(self, name: &str, affects_filter: bool) -> Warning {
-        Warning {
-            name: Some(name.to_owned()),
-            affects_filter,
-            ..self
-        }
+        Warning { name: Some(name.to_owned()), affects_filter, ..self }
     }
 }
 
 impl From<Warning> for WarningRow {
     fn from(warning: Warning) -> WarningRow {
-        let Warning {
-            kind,
-            name,
-            message,
-            affects_filter,
-        } = warning;
-        WarningRow {
-            kind: kind.to_owned(),
-            name,
-            message,
-            affects_filter,
-        }
+        let Warning { kind, name, message, affects_filter } = warning;
+        WarningRow { kind: kind.to_owned(), name, message, affects_filter }
     }
 }
 
@@ -103,9 +84,7 @@ pub(super) fn report(
     if let Some(asked) =
         timed.filter(|asked| is_named("funnel") && !funnel::shows_progress(parts.whole(), asked))
     {
-        let count: u64 = funnel::in_progress(parts.scope("funnel")?, asked)?
-            .iter()
-            .sum();
+        let count: u64 = funnel::in_progress(parts.scope("funnel")?, asked)?.iter().sum();
         if count > 0 {
             let message = format!(
                 "`dropped` includes paths that are still within the funnel's window ({count}); the `incomplete` report \
@@ -129,17 +108,11 @@ pub(super) fn report(
 
 /// The `incomplete` report: what is too early to judge in the funnel and the cohorts.
 pub(super) fn incomplete(scope: Scope<'_>) -> Result<Incomplete, ReportError> {
-    let timed = scope
-        .query
-        .funnel
-        .as_ref()
-        .filter(|asked| asked.has_window());
+    let timed = scope.query.funnel.as_ref().filter(|asked| asked.has_window());
     Ok(Incomplete {
         as_of: instant(scope.as_of).filter(|_| scope.cases() > 0),
         cohorts: cohorts::Table::new(scope)?.incomplete(),
-        funnel: timed
-            .map(|asked| funnel::in_progress(scope, asked))
-            .transpose()?,
+        funnel: timed.map(|asked| funnel::in_progress(scope, asked)).transpose()?,
     })
 }
 
@@ -153,50 +126,25 @@ pub fn warnings(log: &Log, query: &Query) -> Vec<Warning> {
 fn activities(log: &Log, query: &Query) -> Vec<Warning> {
     let steps = query.steps().flat_map(EventFilter::names);
     let anchors = query.anchor_from.iter().chain(&query.anchor_to);
-    let groups = query
-        .compare
-        .iter()
-        .flat_map(|two| two.group.iter().chain(&two.with));
+    let groups = query.compare.iter().flat_map(|two| two.group.iter().chain(&two.with));
     // The user did not write a journey's goals, so they cannot be misspelt.
     let goals = || query.goals.iter().filter(|_| !query.goals_of_journey);
-    let others = goals()
-        .chain(anchors)
-        .chain(steps)
-        .chain(groups.flat_map(Filter::names));
+    let others = goals().chain(anchors).chain(steps).chain(groups.flat_map(Filter::names));
     // Each name, and whether the filter depends on it.
     let mut names: BTreeMap<&String, bool> = others.map(|name| (name, false)).collect();
-    names.extend(
-        query
-            .filter
-            .iter()
-            .flat_map(Filter::names)
-            .map(|name| (name, true)),
-    );
-    if query
-        .filter
-        .iter()
-        .flat_map(Filter::parts)
-        .any(Filter::uses_goals)
-    {
+    names.extend(query.filter.iter().flat_map(Filter::names).map(|name| (name, true)));
+    if query.filter.iter().flat_map(Filter::parts).any(Filter::uses_goals) {
         names.extend(goals().map(|name| (name, true)));
     }
     let visible = filter::visible(log, query);
-    let paths = query
-        .filter
-        .iter()
-        .flat_map(Filter::parts)
-        .flat_map(|filter| &filter.path);
-    let literal: Vec<&String> = paths
-        .chain(&query.anchor_from)
-        .chain(&query.anchor_to)
-        .collect();
+    let paths = query.filter.iter().flat_map(Filter::parts).flat_map(|filter| &filter.path);
+    let literal: Vec<&String> = paths.chain(&query.anchor_from).chain(&query.anchor_to).collect();
     let named = names.into_iter().filter_map(|(name, in_filter)| {
         let matches = (0..)
             .zip(chosen(log, std::slice::from_ref(name)))
             .filter(|(_, is_chosen)| *is_chosen && !literal.contains(&name));
-        let best = matches
-            .map(|(number, _)| number)
-            .max_by_key(|number: &u32| visible[*number as usize]);
+        let best =
+            matches.map(|(number, _)| number).max_by_key(|number: &u32| visible[*number as usize]);
         let warning = match log.number(name).or(best) {
             None => unknown(log, name),
             Some(number) if visible[number as usize] => return None,
@@ -231,10 +179,7 @@ fn unknown(log: &Log, name: &str) -> Warning {
         }
         None => String::new(),
     };
-    Warning::new(
-        "unknown_activity",
-        format!("the log has no activity called {name:?}{hint}"),
-    )
+    Warning::new("unknown_activity", format!("the log has no activity called {name:?}{hint}"))
 }
 
 /// The start of a sentence, such as "2 paths have".

@@ -32,10 +32,7 @@ impl<W: Write> Csv<W> {
         if let Some(case) = &event.case {
             put(key::CASE, &case.name)?;
             for attribute in &case.attributes {
-                put(
-                    &format!("{}{}", key::OF_CASE, attribute.key),
-                    &attribute.value,
-                )?;
+                put(&format!("{}{}", key::OF_CASE, attribute.key), &attribute.value)?;
             }
         }
         for attribute in &event.attributes {

@@ -41,12 +41,7 @@ impl<W: Write> OcelJson<W> {
         });
         list(&mut out, objects)?;
         write!(out, "],\n\"events\":[")?;
-        Ok(OcelJson {
-            out,
-            outline,
-            together: Together::default(),
-            mark: "\n",
-        })
+        Ok(OcelJson { out, outline, together: Together::default(), mark: "\n" })
     }
 
     pub fn write(&mut self, event: &Event) -> io::Result<()> {
@@ -61,9 +56,7 @@ impl<W: Write> OcelJson<W> {
         let event = &shared.event;
         let time = event.get(key::TIME).map(|time| plain(time).1);
         let attributes = own(event).filter_map(named).map(Json::Object);
-        let cases = shared
-            .cases()
-            .map(|name| json!({ "objectId": name, "qualifier": "" }));
+        let cases = shared.cases().map(|name| json!({ "objectId": name, "qualifier": "" }));
         let json = json!({
             "id": shared.id,
             "type": activity(event),
@@ -71,11 +64,7 @@ impl<W: Write> OcelJson<W> {
             "attributes": attributes.collect::<Vec<_>>(),
             "relationships": cases.collect::<Vec<_>>(),
         });
-        write!(
-            self.out,
-            "{}{json}",
-            std::mem::replace(&mut self.mark, ",\n")
-        )
+        write!(self.out, "{}{json}", std::mem::replace(&mut self.mark, ",\n"))
     }
 
     pub fn finish(mut self) -> io::Result<W> {
@@ -106,8 +95,5 @@ fn named(attribute: &Attribute) -> Option<Map<String, Json>> {
         }
     };
     let name = Json::from(attribute.key.as_str());
-    Some(Map::from_iter([
-        ("name".to_owned(), name),
-        ("value".to_owned(), value),
-    ]))
+    Some(Map::from_iter([("name".to_owned(), name), ("value".to_owned(), value)]))
 }

@@ -50,8 +50,7 @@ impl<W: Write> Elements<W> {
         };
         let values = [("name", attribute.key.as_str()), ("time", ALWAYS)];
         self.open("attribute", &values[..if always { 2 } else { 1 }])?;
-        self.0
-            .write_event(Xml::Text(BytesText::new(&for_xml(text))))?;
+        self.0.write_event(Xml::Text(BytesText::new(&for_xml(text))))?;
         self.close("attribute")
     }
 }
@@ -67,8 +66,7 @@ fn element<'a>(name: &'a str, values: &[(&str, &str)]) -> BytesStart<'a> {
 impl<W: Write> OcelXml<W> {
     pub fn new(out: W, outline: Outline) -> io::Result<OcelXml<W>> {
         let mut out = Elements(Writer::new_with_indent(out, b' ', 1));
-        out.0
-            .write_event(Xml::Decl(BytesDecl::new("1.0", Some("UTF-8"), None)))?;
+        out.0.write_event(Xml::Decl(BytesDecl::new("1.0", Some("UTF-8"), None)))?;
         out.open("log", &[])?;
         out.open("object-types", &[])?;
         out.kind("object-type", &outline.object_type, &outline.of_cases)?;
@@ -80,10 +78,7 @@ impl<W: Write> OcelXml<W> {
         out.close("event-types")?;
         out.open("objects", &[])?;
         for case in &outline.cases {
-            out.open(
-                "object",
-                &[("id", &case.name.text), ("type", &outline.object_type)],
-            )?;
+            out.open("object", &[("id", &case.name.text), ("type", &outline.object_type)])?;
             out.open("attributes", &[])?;
             for attribute in &case.attributes {
                 out.attribute(attribute, true)?;
@@ -93,11 +88,7 @@ impl<W: Write> OcelXml<W> {
         }
         out.close("objects")?;
         out.open("events", &[])?;
-        Ok(OcelXml {
-            out,
-            outline,
-            together: Together::default(),
-        })
+        Ok(OcelXml { out, outline, together: Together::default() })
     }
 
     pub fn write(&mut self, event: &Event) -> io::Result<()> {
@@ -110,14 +101,8 @@ impl<W: Write> OcelXml<W> {
 
     fn event(&mut self, shared: &Shared) -> io::Result<()> {
         let event = &shared.event;
-        let time = event
-            .get(key::TIME)
-            .map_or_else(Default::default, |time| plain(time).1);
-        let values = [
-            ("id", &*shared.id),
-            ("type", activity(event)),
-            ("time", &time),
-        ];
+        let time = event.get(key::TIME).map_or_else(Default::default, |time| plain(time).1);
+        let values = [("id", &*shared.id), ("type", activity(event)), ("time", &time)];
         self.out.open("event", &values)?;
         self.out.open("attributes", &[])?;
         for attribute in own(event) {
@@ -126,8 +111,7 @@ impl<W: Write> OcelXml<W> {
         self.out.close("attributes")?;
         self.out.open("objects", &[])?;
         for case in shared.cases() {
-            self.out
-                .empty("relationship", &[("object-id", case), ("qualifier", "")])?;
+            self.out.empty("relationship", &[("object-id", case), ("qualifier", "")])?;
         }
         self.out.close("objects")?;
         self.out.close("event")

@@ -92,9 +92,7 @@ impl Outline {
         {
             self.names.insert(case.name.text.clone());
             self.cases.push(case.clone());
-            case.attributes
-                .iter()
-                .for_each(|a| add(&mut self.of_cases, a));
+            case.attributes.iter().for_each(|a| add(&mut self.of_cases, a));
         }
         let name = activity(event);
         if !self.events.contains_key(name) {
@@ -111,11 +109,7 @@ impl Outline {
         let known = case.is_none_or(|name| self.names.contains(name));
         let kinds = self.events.get(activity(event));
         let declared = kinds.is_some_and(|kinds| own(event).all(|a| kinds.contains_key(&a.key)));
-        if known && declared {
-            Ok(())
-        } else {
-            Err(unseen())
-        }
+        if known && declared { Ok(()) } else { Err(unseen()) }
     }
 }
 
@@ -134,11 +128,7 @@ fn add(kinds: &mut Kinds, attribute: &Attribute) {
         Some(other) if *other == kind => {}
         Some(other) => {
             let number = |kind: Kind| matches!(kind, Kind::Int | Kind::Float);
-            *other = if number(*other) && number(kind) {
-                Kind::Float
-            } else {
-                Kind::Text
-            };
+            *other = if number(*other) && number(kind) { Kind::Float } else { Kind::Text };
         }
     }
 }

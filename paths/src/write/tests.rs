@@ -57,10 +57,7 @@ fn events() -> impl Strategy<Value = Vec<Event>> {
     btree_map(text(), (attributes(), vec(event, 1..4)), 1..4).prop_map(|cases| {
         let mut events = Vec::new();
         for (name, (attributes, of_case)) in cases {
-            let case = Arc::new(Case {
-                attributes,
-                ..Case::new(name)
-            });
+            let case = Arc::new(Case { attributes, ..Case::new(name) });
             for (activity, micros, attributes) in of_case {
                 let time = jiff::Timestamp::from_microsecond(micros).expect("it is in range");
                 let id = Attribute::new(key::ID, Kind::Text, format!("e{}", events.len()));
@@ -125,22 +122,10 @@ fn values_that_are_not_what_their_kind_says_are_texts() {
         (Kind::Float, "-inf", "<float key=\"k\" value=\"-INF\"/>"),
         (Kind::Bool, "1", "<boolean key=\"k\" value=\"true\"/>"),
         (Kind::Bool, "maybe", "<string key=\"k\" value=\"maybe\"/>"),
-        (
-            Kind::Time,
-            "2026-01-01 10:00+01:00",
-            "<date key=\"k\" value=\"2026-01-01T09:00:00Z\"/>",
-        ),
-        (
-            Kind::Time,
-            "2026-01-01 10:00",
-            "<date key=\"k\" value=\"2026-01-01T10:00:00\"/>",
-        ),
+        (Kind::Time, "2026-01-01 10:00+01:00", "<date key=\"k\" value=\"2026-01-01T09:00:00Z\"/>"),
+        (Kind::Time, "2026-01-01 10:00", "<date key=\"k\" value=\"2026-01-01T10:00:00\"/>"),
         (Kind::Time, "soon", "<string key=\"k\" value=\"soon\"/>"),
-        (
-            Kind::Text,
-            "a\u{1}b",
-            "<string key=\"k\" value=\"a\u{fffd}b\"/>",
-        ),
+        (Kind::Text, "a\u{1}b", "<string key=\"k\" value=\"a\u{fffd}b\"/>"),
     ];
     for (kind, text, expected) in odd {
         let event = Event::new(Arc::new(Case::new("1")), "A", "2026-01-01T00:00:00Z");
@@ -160,11 +145,7 @@ fn an_event_of_several_objects_is_written_once() {
     for format in [Format::OcelJson, Format::OcelXml] {
         let text = written(&events, Outline::new(format).object_type("order"));
         assert_eq!(text.matches("e1").count(), 1, "{text}");
-        assert_eq!(
-            text.matches("order").count(),
-            3,
-            "one type, two objects: {text}"
-        );
+        assert_eq!(text.matches("order").count(), 3, "one type, two objects: {text}");
         assert_eq!(read_ocel(&text), events);
     }
 }

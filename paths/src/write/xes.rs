@@ -26,10 +26,7 @@ impl<W: Write> Xes<W> {
     pub fn new(out: W) -> io::Result<Xes<W>> {
         let mut out = Writer::new_with_indent(out, b' ', 1);
         out.write_event(Xml::Decl(BytesDecl::new("1.0", Some("UTF-8"), None)))?;
-        let log = [
-            ("xes.version", "1.0"),
-            ("xmlns", "http://www.xes-standard.org/"),
-        ];
+        let log = [("xes.version", "1.0"), ("xmlns", "http://www.xes-standard.org/")];
         out.write_event(Xml::Start(BytesStart::new("log").with_attributes(log)))?;
         for (name, prefix) in EXTENSIONS {
             let uri = format!("http://www.xes-standard.org/{prefix}.xesext");
@@ -68,9 +65,7 @@ impl<W: Write> Xes<W> {
     }
 
     fn attributes(&mut self, attributes: &[Attribute]) -> io::Result<()> {
-        attributes
-            .iter()
-            .try_for_each(|a| self.attribute(&a.key, &a.value))
+        attributes.iter().try_for_each(|a| self.attribute(&a.key, &a.value))
     }
 
     fn attribute(&mut self, key: &str, value: &Value) -> io::Result<()> {

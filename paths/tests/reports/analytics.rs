@@ -36,10 +36,7 @@ impl Sample {
             let events = (0..path.events.len())
                 .filter(|event| only.is_none_or(|only| path.events[*event].0 == only));
             events
-                .filter(|event| {
-                    at.iter()
-                        .all(|(by, key)| **key == self.key(by, path, *event))
-                })
+                .filter(|event| at.iter().all(|(by, key)| **key == self.key(by, path, *event)))
                 .collect()
         };
         let filter = |metric: &str| json!({ "cell": { "at": at, "metric": metric, "activities": only.map(|only| NAMES[only]) } });
@@ -63,26 +60,16 @@ impl Sample {
         };
         self.check(&cell["value"]["n"], filter("value"), adds_amount);
         let counted = || self.paths.iter().filter(|path| is_in(path));
-        assert_eq!(
-            cell["times"],
-            counted().map(|path| events(path).len()).sum::<usize>()
-        );
-        let amounts = counted()
-            .filter(|path| adds_amount(path))
-            .filter_map(Path::amount);
+        assert_eq!(cell["times"], counted().map(|path| events(path).len()).sum::<usize>());
+        let amounts = counted().filter(|path| adds_amount(path)).filter_map(Path::amount);
         assert_near(&cell["value"]["sum"], amounts.sum());
         let waits = |path: &Path| -> Vec<i64> {
             let wait = |at: usize| Some(path.events.get(at + 1)?.1 - path.events[at].1);
             events(path).into_iter().filter_map(wait).collect()
         };
         let waiting = counted().filter(|path| !waits(path).is_empty()).count();
-        self.check(&json!(waiting), filter("wait"), |path| {
-            !waits(path).is_empty()
-        });
-        assert_eq!(
-            cell["wait"]["median"].as_f64(),
-            median(counted().flat_map(waits))
-        );
+        self.check(&json!(waiting), filter("wait"), |path| !waits(path).is_empty());
+        assert_eq!(cell["wait"]["median"].as_f64(), median(counted().flat_map(waits)));
         let durations = counted().map(|path| path.last().1 - path.events[0].1);
         assert_eq!(cell["duration"]["median"].as_f64(), median(durations));
     }
@@ -100,19 +87,12 @@ fn check_pivot(paths: Vec<Path>, zone: &str, rows: &str, columns: &str, only: Op
         json!({ "rows": rows, "columns": columns, "activities": only.map(|only| NAMES[only]) });
     let sample = Sample::new(paths, zone, json!({ "pivot": pivot }));
     let found = sample.report("pivot", Value::Null);
-    let row_keys = list(&found["rows"])
-        .iter()
-        .map(|row| Some((rows, &row["key"])));
+    let row_keys = list(&found["rows"]).iter().map(|row| Some((rows, &row["key"])));
     let lines = list(&found["table"]).iter().chain([&found["all"]]);
     for (row, line) in row_keys.chain([None]).zip(lines) {
         sample.check_cell(&line["all"], row.as_slice(), only);
-        let times = list(&line["cells"])
-            .iter()
-            .filter_map(|cell| cell["times"].as_u64());
-        assert_eq!(
-            times.sum::<u64>(),
-            line["all"]["times"].as_u64().unwrap_or_default()
-        );
+        let times = list(&line["cells"]).iter().filter_map(|cell| cell["times"].as_u64());
+        assert_eq!(times.sum::<u64>(), line["all"]["times"].as_u64().unwrap_or_default());
         for (column, cell) in list(&found["columns"]).iter().zip(list(&line["cells"])) {
             // Empty cells are covered by the sum above.
             if !cell.is_null() {
@@ -133,20 +113,16 @@ fn check_funnel(
     window: i64,
     limits: &[Option<i64>],
 ) {
-    let names: Vec<Vec<&str>> = steps
-        .iter()
-        .map(|step| step.iter().map(|a| NAMES[*a]).collect())
-        .collect();
+    let names: Vec<Vec<&str>> =
+        steps.iter().map(|step| step.iter().map(|a| NAMES[*a]).collect()).collect();
     let asked = json!({ "steps": names, "window_s": window, "step_windows_s": limits });
     let mut funnel = asked.clone();
     (funnel["mode"], funnel["by"], funnel["over"]) =
         (json!("window"), json!("vars.plan"), json!("month"));
     let sample = Sample::new(paths, zone, json!({ "funnel": funnel }));
     let fits = |events: &[(usize, i64)], places: &[usize]| {
-        let mut waits = places
-            .windows(2)
-            .map(|two| events[two[1]].1 - events[two[0]].1)
-            .zip(limits);
+        let mut waits =
+            places.windows(2).map(|two| events[two[1]].1 - events[two[0]].1).zip(limits);
         events[places[places.len() - 1]].1 - events[places[0]].1 <= window
             && waits.all(|(wait, limit)| limit.is_none_or(|limit| wait <= limit))
     };
@@ -166,11 +142,9 @@ fn check_funnel(
     for (at, row) in list(&found["steps"]).iter().enumerate() {
         let step = at + 1;
         let stopped = |path: &Path| depth(&path.events) == step;
-        sample.check(
-            &row["reached"],
-            filter("reached", step, json!([])),
-            |path| depth(&path.events) >= step,
-        );
+        sample.check(&row["reached"], filter("reached", step, json!([])), |path| {
+            depth(&path.events) >= step
+        });
         if let (Some(dropped), Some(waiting)) =
             (row["dropped"].as_u64(), row["in_progress"].as_u64())
         {
@@ -189,28 +163,20 @@ fn check_funnel(
             sample.check(&group["in_progress"][at], filter_of("in_progress"), waits);
             for period in list(&group["periods"]) {
                 let both = json!([["vars.plan", group["key"]], ["month", period["key"]]]);
-                sample.check(
-                    &period["reached"][at],
-                    filter("reached", step, both),
-                    |path| {
-                        let counts = |places: &[usize]| {
-                            fits(&path.events, places)
-                                && period["key"] == sample.key("month", path, places[0])
-                        };
-                        is_in(path) && best(&path.events, steps, &counts).len() >= step
-                    },
-                );
+                sample.check(&period["reached"][at], filter("reached", step, both), |path| {
+                    let counts = |places: &[usize]| {
+                        fits(&path.events, places)
+                            && period["key"] == sample.key("month", path, places[0])
+                    };
+                    is_in(path) && best(&path.events, steps, &counts).len() >= step
+                });
             }
         }
     }
 }
 
 fn check_cohorts(paths: Vec<Path>, zone: &str, unit: &str) {
-    let sample = Sample::new(
-        paths,
-        zone,
-        json!({ "cohorts": { "period": unit, "periods": 3 } }),
-    );
+    let sample = Sample::new(paths, zone, json!({ "cohorts": { "period": unit, "periods": 3 } }));
     let found = sample.report("cohorts", Value::Null);
     let sizes = list(&found).iter().filter_map(|row| row["size"].as_u64());
     assert_eq!(sizes.sum::<u64>(), sample.paths.len() as u64);
@@ -219,33 +185,17 @@ fn check_cohorts(paths: Vec<Path>, zone: &str, unit: &str) {
         let is_in = |path: &Path| row["cohort"] == sample.period(unit, path.events[0].1);
         sample.check(&row["size"], json!({ "begun": span(0) }), is_in);
         let converted = json!({ "begun": span(0), "converted": true });
-        sample.check(&row["converted"], converted, |path| {
-            is_in(path) && path.goal().is_some()
-        });
-        let member = sample
-            .paths
-            .iter()
-            .find(|path| is_in(path))
-            .expect("a member");
+        sample.check(&row["converted"], converted, |path| is_in(path) && path.goal().is_some());
+        let member = sample.paths.iter().find(|path| is_in(path)).expect("a member");
         let now = sample.period(unit, sample.now());
         for age in 0..=3 {
-            let later = if unit == "week" {
-                (age as i64).weeks()
-            } else {
-                (age as i64).months()
-            };
-            let key = sample.period(
-                unit,
-                (&sample.local(member.events[0].1) + later)
-                    .timestamp()
-                    .as_second(),
-            );
+            let later = if unit == "week" { (age as i64).weeks() } else { (age as i64).months() };
+            let key = sample
+                .period(unit, (&sample.local(member.events[0].1) + later).timestamp().as_second());
             let is_then = |event: &(usize, i64)| sample.period(unit, event.1) == key;
             let active = json!({ "begun": span(0), "touching": span(age) });
             let found = &row[format!("active_in_{unit}")][age];
-            sample.check(found, active, |path| {
-                is_in(path) && path.events.iter().any(is_then)
-            });
+            sample.check(found, active, |path| is_in(path) && path.events.iter().any(is_then));
             let converted = json!({ "begun": span(0), "converted_at": span(age) });
             let found = &row[format!("converted_in_{unit}")][age];
             sample.check(found, converted, |path| {
@@ -268,9 +218,7 @@ fn check_attribution(paths: Vec<Path>, window: i64) {
             let (goal, before) = part.split_last().filter(|(last, _)| last.0 == GOAL)?;
             let recent = before.iter().filter(|event| goal.1 - event.1 <= window);
             Some(Vec::from_iter(
-                recent
-                    .map(|event| NAMES[event.0])
-                    .filter(|name| channels.contains(name)),
+                recent.map(|event| NAMES[event.0]).filter(|name| channels.contains(name)),
             ))
         });
         each.collect()
@@ -282,18 +230,9 @@ fn check_attribution(paths: Vec<Path>, window: i64) {
     };
     let found = sample.report("attribution", Value::Null);
     let untouched = |path: &Path| touches(path).iter().filter(|all| all.is_empty()).count();
-    assert_eq!(
-        found["unattributed"],
-        sample.paths.iter().map(untouched).sum::<usize>()
-    );
-    let count = sample
-        .paths
-        .iter()
-        .filter(|path| untouched(path) > 0)
-        .count();
-    sample.check(&json!(count), filter(None, "linear"), |path| {
-        untouched(path) > 0
-    });
+    assert_eq!(found["unattributed"], sample.paths.iter().map(untouched).sum::<usize>());
+    let count = sample.paths.iter().filter(|path| untouched(path) > 0).count();
+    sample.check(&json!(count), filter(None, "linear"), |path| untouched(path) > 0);
     for channel in channels {
         for model in ["first_touch", "last_touch", "linear"] {
             let share = |all: &Vec<&str>| {
@@ -313,21 +252,12 @@ fn check_attribution(paths: Vec<Path>, window: i64) {
             let value = paths().map(|path| first(path) * path.amount().unwrap_or_default());
             assert_near(&found["value"]["models"][model][channel], value.sum());
             let count = paths().filter(|path| credit(path) > 0.0).count();
-            sample.check(&json!(count), filter(Some(channel), model), |path| {
-                credit(path) > 0.0
-            });
+            sample.check(&json!(count), filter(Some(channel), model), |path| credit(path) > 0.0);
         }
     }
-    for shares in found["value"]["models"]
-        .as_object()
-        .expect("models")
-        .values()
-    {
+    for shares in found["value"]["models"].as_object().expect("models").values() {
         let shares = shares.as_object().expect("channels").values();
-        assert_near(
-            &found["value"]["total"],
-            shares.filter_map(Value::as_f64).sum(),
-        );
+        assert_near(&found["value"]["total"], shares.filter_map(Value::as_f64).sum());
     }
 }
 
@@ -339,28 +269,17 @@ fn check_volume(paths: Vec<Path>, zone: &str, after: i64) {
         (_, time) => Some(time + after).filter(|end| *end < sample.now()),
     };
     let found = sample.report("volume", Value::Null);
-    sample.check(&found["open"], json!({ "open": true }), |path| {
-        exit(path).is_none()
-    });
-    assert_eq!(
-        found["periods"][29]["key"],
-        sample.period("week", sample.now())
-    );
+    sample.check(&found["open"], json!({ "open": true }), |path| exit(path).is_none());
+    assert_eq!(found["periods"][29]["key"], sample.period("week", sample.now()));
     for row in list(&found["periods"]) {
         let span = json!({ "from": row["from"], "to": row["to"] });
         let is_then = |time: i64| row["key"] == sample.period("week", time);
-        sample.check(&row["entered"], json!({ "begun": span }), |path| {
-            is_then(path.events[0].1)
-        });
+        sample.check(&row["entered"], json!({ "begun": span }), |path| is_then(path.events[0].1));
         sample.check(&row["exited"], json!({ "exited": span }), |path| {
             exit(path).is_some_and(is_then)
         });
         let converted = |path: &Path| path.goal().is_some_and(|at| is_then(path.events[at].1));
-        sample.check(
-            &row["converted"],
-            json!({ "converted_at": span }),
-            converted,
-        );
+        sample.check(&row["converted"], json!({ "converted_at": span }), converted);
     }
 }
 
@@ -378,35 +297,16 @@ fn check_totals(paths: Vec<Path>, zone: &str) {
     let found = sample.report("totals", Value::Null);
     sample.check(&found["cases"], json!({}), is_in);
     assert_eq!(found["customers"], found["cases"]);
-    assert_eq!(
-        found["events"],
-        sample
-            .paths
-            .iter()
-            .map(|path| events(path).len())
-            .sum::<usize>()
-    );
+    assert_eq!(found["events"], sample.paths.iter().map(|path| events(path).len()).sum::<usize>());
     let converted = |path: &Path| events(path).values().any(|activity| *activity == GOAL);
     sample.check(&found["converted"], json!({ "converted": true }), converted);
     let valued = json!({ "vars": { "amount": {} } });
-    sample.check(&found["value"]["n"], valued, |path| {
-        is_in(path) && path.amount().is_some()
-    });
-    let amounts: Vec<f64> = sample
-        .paths
-        .iter()
-        .filter(|path| is_in(path))
-        .filter_map(Path::amount)
-        .collect();
+    sample.check(&found["value"]["n"], valued, |path| is_in(path) && path.amount().is_some());
+    let amounts: Vec<f64> =
+        sample.paths.iter().filter(|path| is_in(path)).filter_map(Path::amount).collect();
     assert_near(&found["value"]["sum"], amounts.iter().sum());
-    assert_near(
-        &found["value"]["mean"],
-        amounts.iter().sum::<f64>() / amounts.len().max(1) as f64,
-    );
-    assert_eq!(
-        found["value"]["max"].as_f64(),
-        amounts.into_iter().reduce(f64::max)
-    );
+    assert_near(&found["value"]["mean"], amounts.iter().sum::<f64>() / amounts.len().max(1) as f64);
+    assert_eq!(found["value"]["max"].as_f64(), amounts.into_iter().reduce(f64::max));
 }
 
 proptest! {

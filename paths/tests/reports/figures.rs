@@ -15,9 +15,7 @@ const DEFINITION: &str =
 
 fn shop(mut seed: u64) -> Log {
     let mut below = |limit: usize| {
-        seed = seed
-            .wrapping_mul(6_364_136_223_846_793_005)
-            .wrapping_add(1_442_695_040_888_963_407);
+        seed = seed.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
         (seed >> 33) as usize % limit
     };
     let mut log = LogBuilder::default();
@@ -154,11 +152,7 @@ fn attribution(config: &Value, found: &Value) -> Figures {
     ];
     for model in ["first_touch", "last_touch"] {
         for (channel, credit) in found["models"][model].as_object().expect("credits") {
-            let credited = with(
-                with(credited.clone(), "model", model),
-                "channel",
-                &**channel,
-            );
+            let credited = with(with(credited.clone(), "model", model), "channel", &**channel);
             let cases = credit.as_f64().expect("a number") as u64;
             figures.push((json!({ "credited": credited }), cases));
         }
@@ -167,14 +161,12 @@ fn attribution(config: &Value, found: &Value) -> Figures {
 }
 
 fn in_progress(_: &Value, found: &Value) -> Figures {
-    let links = ["sankey", "sankey_collapsed"]
-        .into_iter()
-        .flat_map(|report| {
-            list(&found[report]).iter().map(move |link| {
-                let flow = json!({ "report": report, "link": [link[0], link[1], link[2]] });
-                (json!({ "flow": flow, "open": true }), count(&link[3]))
-            })
-        });
+    let links = ["sankey", "sankey_collapsed"].into_iter().flat_map(|report| {
+        list(&found[report]).iter().map(move |link| {
+            let flow = json!({ "report": report, "link": [link[0], link[1], link[2]] });
+            (json!({ "flow": flow, "open": true }), count(&link[3]))
+        })
+    });
     links.collect()
 }
 
@@ -255,10 +247,7 @@ impl Source {
 fn sources() -> impl Iterator<Item = Source> {
     (1..=3).flat_map(|seed| {
         let definition = Definition::read(DEFINITION).expect("a definition");
-        [None, Some(definition)].map(|definition| Source {
-            log: shop(seed),
-            definition,
-        })
+        [None, Some(definition)].map(|definition| Source { log: shop(seed), definition })
     })
 }
 

@@ -12,13 +12,7 @@ fn log(events: impl IntoIterator<Item = (i64, &'static str, i64)>) -> Log {
     let mut log = LogBuilder::default();
     for (case, activity, seconds) in events {
         let (case, time) = (&case.to_string(), (ORIGIN + seconds) * 1_000_000);
-        log.add(&Event {
-            case,
-            activity,
-            time,
-            start: None,
-        })
-        .expect("no reserved name");
+        log.add(&Event { case, activity, time, start: None }).expect("no reserved name");
     }
     log.build()
 }
@@ -32,43 +26,17 @@ fn make(names: &str, log: &Log, config: Value) -> Value {
 fn names_that_match_nothing_get_a_warning() {
     let log = log([(1, "billed", 0), (1, "paid", 5), (2, "billed", 0)]);
     for (config, says, affects_filter) in [
-        (
-            json!({ "filter": { "lacks": "Paid" } }),
-            "did you mean \"paid\"?",
-            true,
-        ),
-        (
-            json!({ "filter": { "not": { "path": "pa*" } } }),
-            "patterns are not supported",
-            true,
-        ),
-        (
-            json!({ "filter": { "lacks": "paid" }, "hide": "pa*" }),
-            "is hidden",
-            true,
-        ),
-        (
-            json!({ "filter": { "converted": false }, "goals": "payed" }),
-            "\"payed\"",
-            true,
-        ),
-        (
-            json!({ "filter": { "lacks": "paid" }, "goals": "payed" }),
-            "\"payed\"",
-            false,
-        ),
-        (
-            json!({ "pivot": { "rows": "vars.plan" } }),
-            "no variable called \"plan\"",
-            false,
-        ),
+        (json!({ "filter": { "lacks": "Paid" } }), "did you mean \"paid\"?", true),
+        (json!({ "filter": { "not": { "path": "pa*" } } }), "patterns are not supported", true),
+        (json!({ "filter": { "lacks": "paid" }, "hide": "pa*" }), "is hidden", true),
+        (json!({ "filter": { "converted": false }, "goals": "payed" }), "\"payed\"", true),
+        (json!({ "filter": { "lacks": "paid" }, "goals": "payed" }), "\"payed\"", false),
+        (json!({ "pivot": { "rows": "vars.plan" } }), "no variable called \"plan\"", false),
     ] {
         let found = make("warnings", &log, config);
         assert_eq!(found.as_array().map(Vec::len), Some(1), "{found}");
         assert!(
-            found[0]["message"]
-                .as_str()
-                .is_some_and(|message| message.contains(says)),
+            found[0]["message"].as_str().is_some_and(|message| message.contains(says)),
             "{found}"
         );
         assert_eq!(found[0]["affects_filter"], affects_filter, "{found}");
@@ -92,10 +60,7 @@ fn drift_notices_a_step_that_stops_despite_a_stray_event() {
     let drift =
         |events: Vec<(i64, &'static str, i64)>| make("drift", &log(events), json!({ "drift": {} }));
     let steady = drift(shop(35));
-    assert_eq!(
-        (&steady["changed"], &steady["ignored_events"]),
-        (&json!(0), &json!(0))
-    );
+    assert_eq!((&steady["changed"], &steady["ignored_events"]), (&json!(0), &json!(0)));
     assert_ne!(steady["tests"], 0);
     let mut events = shop(28);
     let broken = drift(events.clone());
@@ -108,52 +73,26 @@ fn drift_notices_a_step_that_stops_despite_a_stray_event() {
         (&with_stray["until"], &with_stray["stalls"]),
         (&broken["until"], &broken["stalls"])
     );
-    let later = make(
-        "drift",
-        &log(shop(35)),
-        json!({ "drift": {}, "as_of": "2026-02-20" }),
-    );
-    assert_eq!(
-        (&later["tests"], &later["too_few_steps"]),
-        (&json!(0), &json!(["checkout"]))
-    );
+    let later = make("drift", &log(shop(35)), json!({ "drift": {}, "as_of": "2026-02-20" }));
+    assert_eq!((&later["tests"], &later["too_few_steps"]), (&json!(0), &json!(["checkout"])));
 }
 
 #[test]
 fn a_time_axis_holds_a_year_of_days_and_a_remainder() {
-    let log = log([
-        (1, "a", 0),
-        (2, "a", 10 * DAY),
-        (3, "a", 200 * DAY),
-        (4, "a", 499 * DAY),
-    ]);
-    let found = make(
-        "pivot",
-        &log,
-        json!({ "pivot": { "rows": "activity", "columns": "day" } }),
-    );
+    let log = log([(1, "a", 0), (2, "a", 10 * DAY), (3, "a", 200 * DAY), (4, "a", 499 * DAY)]);
+    let found = make("pivot", &log, json!({ "pivot": { "rows": "activity", "columns": "day" } }));
     let (columns, cells) = (&found["columns"], &found["all"]["cells"]);
     assert_eq!(
         (&columns[0]["key"], &columns[399]["key"]),
         (&json!("2026-04-11"), &json!("2027-05-15"))
     );
-    assert_eq!(
-        (&cells[99], &cells[100]["cases"]),
-        (&Value::Null, &json!(1))
-    );
-    assert_eq!(
-        (&columns[400]["key"], &cells[400]["cases"]),
-        (&Value::Null, &json!(2))
-    );
+    assert_eq!((&cells[99], &cells[100]["cases"]), (&Value::Null, &json!(1)));
+    assert_eq!((&columns[400]["key"], &cells[400]["cases"]), (&Value::Null, &json!(2)));
     let older = json!({ "cell": { "at": [["day", columns[400]["select"]]] } });
     assert_eq!(make("cases", &log, json!({ "filter": older }))["total"], 2);
     // The axis covers the requested days, even those without events at either end.
     let during = json!({ "from": "2026-01-09", "to": "2026-01-14" });
-    let found = make(
-        "pivot",
-        &log,
-        json!({ "pivot": { "rows": "day" }, "during": during }),
-    );
+    let found = make("pivot", &log, json!({ "pivot": { "rows": "day" }, "during": during }));
     assert_eq!(found["rows"].as_array().map(Vec::len), Some(5));
 }
 
@@ -163,49 +102,26 @@ fn the_remainder_of_an_axis_selects_its_own_paths() {
     log.variables(["city".to_owned()]);
     for number in 0..70 {
         let case = &number.to_string();
-        log.add(&Event {
-            case,
-            activity: "a",
-            time: 0,
-            start: None,
-        })
-        .expect("no reserved name");
+        log.add(&Event { case, activity: "a", time: 0, start: None }).expect("no reserved name");
         log.set(case, 0, 0, case);
     }
     let log = log.build();
-    let found = make(
-        "funnel",
-        &log,
-        json!({ "funnel": { "steps": ["a"], "by": "vars.city" } }),
-    );
+    let found = make("funnel", &log, json!({ "funnel": { "steps": ["a"], "by": "vars.city" } }));
     let rest = &found[0]["groups"][60];
-    assert_eq!(
-        (&rest["others"], &rest["reached"]),
-        (&json!(10), &json!([10]))
-    );
+    assert_eq!((&rest["others"], &rest["reached"]), (&json!(10), &json!([10])));
     let filter = json!({ "funnel": { "steps": ["a"], "reached": 1, "at": [["vars.city", rest["select"]]] } });
-    assert_eq!(
-        make("cases", &log, json!({ "filter": filter }))["total"],
-        10
-    );
+    assert_eq!(make("cases", &log, json!({ "filter": filter }))["total"], 10);
 }
 
 #[test]
 fn unfinished_funnels_and_cohorts_are_reported_beside_the_basic_forms() {
-    let log = log([
-        (1, "asked", 0),
-        (2, "asked", 40 * DAY),
-        (3, "asked", DAY),
-        (3, "paid", 2 * DAY),
-    ]);
+    let log =
+        log([(1, "asked", 0), (2, "asked", 40 * DAY), (3, "asked", DAY), (3, "paid", 2 * DAY)]);
     let config = json!({ "funnel": { "steps": ["asked", "paid"], "window_s": 31 * DAY } });
     let all = make("all", &log, config.clone());
     assert_eq!(all["funnel"][1]["steps"][0]["dropped"], 2);
     assert_eq!(all["incomplete"]["funnel"], json!([1, 0]));
-    assert_eq!(
-        all["incomplete"]["cohorts"],
-        json!({ "2026-01": 1, "2026-02": 0 })
-    );
+    assert_eq!(all["incomplete"]["cohorts"], json!({ "2026-01": 1, "2026-02": 0 }));
     assert_eq!(all["cohorts"][0]["size"], 2, "cohorts need no goal");
     let warned = make("funnel,cohorts,warnings", &log, config);
     assert_eq!(warned["warnings"][0]["kind"], "in_progress");
@@ -221,10 +137,7 @@ fn paths_of_a_definition_end_after_their_last_touchpoint() {
     let log = definition.view(&log(visits.map(|(case, day)| (case, "seen", day * DAY))));
     let query = definition.asked(Query::default());
     let found = report::make("totals,volume", &log, &query).expect("reports");
-    assert_eq!(
-        (&found["totals"]["cases"], &found["totals"]["customers"]),
-        (&json!(3), &json!(2))
-    );
+    assert_eq!((&found["totals"]["cases"], &found["totals"]["customers"]), (&json!(3), &json!(2)));
     assert_eq!(found["volume"]["open"], 2);
 }
 
@@ -233,21 +146,13 @@ fn a_sum_warns_of_amounts_that_are_left_over_from_an_earlier_path() {
     let mut log = LogBuilder::default();
     log.variables(["amount".to_owned()]);
     for (time, activity) in (0..).zip(["seen", "paid", "seen", "paid", "seen"]) {
-        log.add(&Event {
-            case: "ann",
-            activity,
-            time,
-            start: None,
-        })
-        .expect("no reserved name");
+        log.add(&Event { case: "ann", activity, time, start: None }).expect("no reserved name");
         if activity == "paid" {
             log.set("ann", time, 0, "25");
         }
     }
     let text = "paths: orders\ntouchpoints: [seen, paid]\nends: { at: paid }";
-    let log = Definition::read(text)
-        .expect("a definition")
-        .view(&log.build());
+    let log = Definition::read(text).expect("a definition").view(&log.build());
     let mut config = json!({ "goals": "paid", "measure": "amount" });
     let found = make("totals,warnings", &log, config.clone());
     assert_eq!(found["warnings"][0]["kind"], "inherited_values", "{found}");
@@ -271,12 +176,7 @@ fn a_sum_over_certain_activities_adds_every_order_to_its_own_period() {
         (40, "paid", "20"),
         (40, "seen", "999"),
     ] {
-        let event = Event {
-            case: "ann",
-            activity,
-            time: day * DAY,
-            start: None,
-        };
+        let event = Event { case: "ann", activity, time: day * DAY, start: None };
         log.add(&event).expect("no reserved name");
         log.set("ann", event.time, 0, amount);
     }
@@ -285,12 +185,9 @@ fn a_sum_over_certain_activities_adds_every_order_to_its_own_period() {
     let orders = view("paths: orders\ntouchpoints: paid\nrepeats: keep");
     let visits = view("paths: visits\ntouchpoints: [seen, paid]\nends: { at: paid }");
     let pivot = json!({ "rows": "month", "activities": "paid" });
-    for (log, hide) in [
-        (&log, json!([])),
-        (&log, json!("seen")),
-        (&orders, json!([])),
-        (&visits, json!([])),
-    ] {
+    for (log, hide) in
+        [(&log, json!([])), (&log, json!("seen")), (&orders, json!([])), (&visits, json!([]))]
+    {
         let config = json!({ "goals": "paid", "measure": "amount", "pivot": pivot, "hide": hide });
         let found = make("pivot,warnings", log, config);
         let month = |at: usize| &found["pivot"]["table"][at]["all"]["value"];
@@ -310,11 +207,8 @@ fn a_sum_over_certain_activities_adds_every_order_to_its_own_period() {
     assert_eq!(found["value"]["total"], 30.0, "{found}");
     assert_eq!(found["value"]["unattributed"], 20.0, "{found}");
     let filter = json!({ "converted_with_value": true });
-    let found = make(
-        "cases",
-        &log,
-        json!({ "goals": "paid", "measure": "amount", "filter": filter }),
-    );
+    let found =
+        make("cases", &log, json!({ "goals": "paid", "measure": "amount", "filter": filter }));
     assert_eq!(found["total"], 1);
 }
 
@@ -322,43 +216,21 @@ fn a_sum_over_certain_activities_adds_every_order_to_its_own_period() {
 fn invalid_queries_say_what_to_change() {
     let log = log([(1, "a", 0)]);
     for (name, config, says) in [
-        (
-            "totals",
-            json!({ "measure": "amount" }),
-            "define it in `variables`",
-        ),
+        ("totals", json!({ "measure": "amount" }), "define it in `variables`"),
         ("attribution", json!({}), "needs `goals`"),
         ("drift", json!({}), "needs `drift`"),
-        (
-            "cohorts",
-            json!({ "cohorts": { "period": "hour" } }),
-            "expected a `period`",
-        ),
-        (
-            "volume",
-            json!({ "volume": { "periods": 401 } }),
-            "at most 400",
-        ),
+        ("cohorts", json!({ "cohorts": { "period": "hour" } }), "expected a `period`"),
+        ("volume", json!({ "volume": { "periods": 401 } }), "at most 400"),
         (
             "funnel",
             json!({ "funnel": { "steps": ["a", "b"], "step_windows_s": [1, 2] } }),
             "one entry for each step",
         ),
-        (
-            "funnel",
-            json!({ "funnel": { "steps": ["a"], "mode": "window" } }),
-            "needs `window_s`",
-        ),
-        (
-            "cases",
-            json!({ "filter": { "cell": { "at": [["week", "May"]] } } }),
-            "such as 1970-W01",
-        ),
+        ("funnel", json!({ "funnel": { "steps": ["a"], "mode": "window" } }), "needs `window_s`"),
+        ("cases", json!({ "filter": { "cell": { "at": [["week", "May"]] } } }), "such as 1970-W01"),
     ] {
         let query: Query = serde_json::from_value(config).expect("a query");
-        let error = report::make(name, &log, &query)
-            .expect_err(says)
-            .to_string();
+        let error = report::make(name, &log, &query).expect_err(says).to_string();
         assert!(error.contains(says), "{error}");
     }
 }

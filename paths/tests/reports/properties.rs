@@ -10,11 +10,7 @@ fn true_matches_one_and_the_empty_text_a_missing_value() {
     let log = log(
         "ann paid 01-01 amount=1\nann paid 01-02 amount=true\nann paid 01-03 amount=0\nann paid 01-04",
     );
-    for (wanted, events) in [
-        (json!(true), 2),
-        (json!([false, ""]), 2),
-        (json!("true"), 1),
-    ] {
+    for (wanted, events) in [(json!(true), 2), (json!([false, ""]), 2), (json!("true"), 1)] {
         let config = json!({ "where": { "event.amount": wanted } });
         assert_eq!(make("totals", &log, config)["events"], events, "{wanted}");
     }
@@ -30,14 +26,8 @@ fn events_use_the_value_of_their_time_and_paths_the_newest() {
         let config = json!({ "pivot": { "rows": by }, "counts": counts });
         rows(&make("pivot", &log, config), number)
     };
-    assert_eq!(
-        count("vars.source", "events", "/times"),
-        json!({ "ads": 2, "mail": 1 })
-    );
-    assert_eq!(
-        count("vars.source", "paths", "/cases"),
-        json!({ "mail": 1 })
-    );
+    assert_eq!(count("vars.source", "events", "/times"), json!({ "ads": 2, "mail": 1 }));
+    assert_eq!(count("vars.source", "paths", "/cases"), json!({ "mail": 1 }));
     let each = json!({ "": 1, "ads": 1, "mail": 1 });
     assert_eq!(count("event.source", "paths", "/cases"), each);
 }
@@ -52,17 +42,9 @@ fn merging_repeats_only_shapes_paths() {
     assert_eq!(sum(&found["pivot"]), 90.0);
     assert_eq!(found["variants"]["top"][0]["path"], json!(["paid"]));
     let config = json!({ "pivot": { "rows": "activity" }, "counts": "events" });
-    assert_eq!(
-        rows(&make_with(SHOP, "pivot", &log, config), "/times"),
-        json!({ "paid": 3 })
-    );
+    assert_eq!(rows(&make_with(SHOP, "pivot", &log, config), "/times"), json!({ "paid": 3 }));
     let large = json!({ "is": "paid", "where": { "event.amount": { "min": 40 } } });
-    let found = make_with(
-        SHOP,
-        "funnel",
-        &log,
-        json!({ "funnel": { "steps": [large] } }),
-    );
+    let found = make_with(SHOP, "funnel", &log, json!({ "funnel": { "steps": [large] } }));
     assert_eq!(found[0]["steps"][0]["reached"], 1);
 }
 
@@ -77,20 +59,14 @@ fn conditions_see_merged_shapes_and_every_event() {
     config["filter"] = json!({ "path": ["visit", "paid"] });
     assert_eq!(sum(&make_with(SHOP, "pivot", &log, config)), 320.0);
     let large = json!({ "event.amount": { "min": 100 } });
-    for config in [
-        json!({ "where": large }),
-        json!({ "filter": { "where": large } }),
-    ] {
+    for config in [json!({ "where": large }), json!({ "filter": { "where": large } })] {
         let found = make_with(SHOP, "variants", &log, config);
         assert_eq!(found["total"], 1);
         assert_eq!(found["top"][0]["path"], json!(["visit", "paid"]));
     }
     let buyers = json!({ "pivot": { "rows": "month", "activities": "paid", "timings": false } });
     let found = make_with(SHOP, "pivot", &log, buyers);
-    assert_eq!(
-        rows(&found, "/customers"),
-        json!({ "2026-01": 2, "2026-02": 1 })
-    );
+    assert_eq!(rows(&found, "/customers"), json!({ "2026-01": 2, "2026-02": 1 }));
 }
 
 #[test]
@@ -111,15 +87,9 @@ fn a_funnel_is_split_by_a_value_at_its_steps() {
         bob paid 01-03 source=app
         cat visit 01-01 source=mail");
     for (split_at, expected) in [
-        (
-            Value::Null,
-            json!({ "ads": [1, 1], "app": [1, 1], "mail": [1, 0] }),
-        ),
+        (Value::Null, json!({ "ads": [1, 1], "app": [1, 1], "mail": [1, 0] })),
         (json!("last"), json!({ "app": [2, 2], "mail": [1, 0] })),
-        (
-            json!(1),
-            json!({ "ads": [1, 1], "": [1, 1], "mail": [1, 0] }),
-        ),
+        (json!(1), json!({ "ads": [1, 1], "": [1, 1], "mail": [1, 0] })),
         (json!(2), json!({ "app": [2, 2], "": [1, 0] })),
     ] {
         for by in ["vars.source", "event.source"] {
@@ -149,19 +119,14 @@ fn the_time_to_convert_has_percentiles_and_half_open_bins() {
         let funnel = json!({ "steps": ["visit", "paid"], "histogram": bins });
         let found = make("funnel", &log, json!({ "funnel": funnel }))[0]["time_to_convert"].take();
         let days = |bin: &Value| bin["from_s"].as_f64().expect("seconds") as i64 / DAY;
-        let bins = list(&found["bins"])
-            .iter()
-            .map(|bin| json!([days(bin), bin["cases"]]));
+        let bins = list(&found["bins"]).iter().map(|bin| json!([days(bin), bin["cases"]]));
         (bins.collect::<Value>(), found)
     };
     let (bins, found) = histogram(json!(true));
     assert_eq!(bins, json!([[1, 1], [2, 0], [3, 2]]));
     let percentiles = [&found["p25"], &found["median"], &found["p75"]];
     assert_eq!(percentiles, [2, 3, 4].map(|days| (days * DAY) as f64));
-    assert_eq!(
-        histogram(json!([DAY, 5 * DAY])).0,
-        json!([[0, 0], [1, 2], [5, 1]])
-    );
+    assert_eq!(histogram(json!([DAY, 5 * DAY])).0, json!([[0, 0], [1, 2], [5, 1]]));
 }
 
 #[test]
@@ -173,10 +138,7 @@ fn cohorts_follow_customers_unless_they_ask_for_paths() {
         rows.map(|row| row["active_in_month"].clone()).collect()
     };
     assert_eq!(active(json!({ "periods": 2 })), json!([[2, 0, 1]]));
-    assert_eq!(
-        active(json!({ "periods": 2, "of": "paths" })),
-        json!([[2, 0, 0], [1, 0, 0]])
-    );
+    assert_eq!(active(json!({ "periods": 2, "of": "paths" })), json!([[2, 0, 0], [1, 0, 0]]));
 }
 
 #[test]
@@ -197,22 +159,11 @@ fn average_retention_pools_only_the_periods_that_are_over() {
     let cohorts = json!({ "start": "paid", "return": again, "periods": 4 });
     let config = json!({ "cohorts": cohorts, "as_of": "2026-03-05" });
     let found = make("retention", &log, config.clone());
-    assert_eq!(
-        found["cohorts"][0]["active_in_month"],
-        json!([1, 1, 1, 0, 0])
-    );
-    assert_eq!(
-        found["cohorts"][1]["active_in_month"],
-        json!([0, 1, 0, 0, 0])
-    );
+    assert_eq!(found["cohorts"][0]["active_in_month"], json!([1, 1, 1, 0, 0]));
+    assert_eq!(found["cohorts"][1]["active_in_month"], json!([0, 1, 0, 0, 0]));
     let average = list(&found["average"]);
-    let counts = average
-        .iter()
-        .map(|one| json!([one["active"], one["size"], one["complete"]]));
-    assert_eq!(
-        counts.collect::<Value>(),
-        json!([[1, 3, true], [1, 2, true], [1, 2, false]])
-    );
+    let counts = average.iter().map(|one| json!([one["active"], one["size"], one["complete"]]));
+    assert_eq!(counts.collect::<Value>(), json!([[1, 3, true], [1, 2, true], [1, 2, false]]));
     for (age, period) in average.iter().enumerate() {
         let mut config = config.clone();
         config["filter"] = json!({ "cohort": cohorts });
@@ -234,19 +185,10 @@ fn open_paths_are_in_progress_rather_than_dropped() {
         "funnel": { "steps": ["cart", "paid"] }, "pivot": { "rows": "activity" },
     });
     let found = make("all", &log, config.clone());
-    assert_eq!(
-        found["in_progress"]["sankey"],
-        json!([[1, "cart", "__END__", 1]])
-    );
+    assert_eq!(found["in_progress"]["sankey"], json!([[1, "cart", "__END__", 1]]));
     let dropoff = |name: &str| ["in_progress", "dropped"].map(|key| &found["dropoff"][name][key]);
-    assert_eq!(
-        ["cart", "lost", "paid"].map(dropoff),
-        [[1, 0], [0, 1], [0, 0]]
-    );
-    assert_eq!(
-        rows(&found["pivot"], "/in_progress"),
-        json!({ "cart": 1, "lost": 0, "paid": 0 })
-    );
+    assert_eq!(["cart", "lost", "paid"].map(dropoff), [[1, 0], [0, 1], [0, 0]]);
+    assert_eq!(rows(&found["pivot"], "/in_progress"), json!({ "cart": 1, "lost": 0, "paid": 0 }));
     for funnel in list(&found["funnel"]) {
         let step = &funnel["steps"][0];
         assert_eq!([&step["dropped"], &step["in_progress"]], [2, 1]);
@@ -297,35 +239,15 @@ fn a_query_lists_every_property_that_it_needs() {
 fn invalid_conditions_say_what_to_change() {
     let log = log("ann visit 01-01");
     for (config, says) in [
-        (
-            json!({ "where": { "currency": "EUR" } }),
-            "expected event.FIELD",
-        ),
-        (
-            json!({ "where": { "event.amount": { "above": 1 } } }),
-            "`min` and `max`",
-        ),
-        (
-            json!({ "funnel": { "steps": [{ "iss": "visit" }] } }),
-            "unknown field `iss`",
-        ),
-        (
-            json!({ "funnel": { "steps": ["visit"], "split_at": 0 } }),
-            "counting from 1",
-        ),
-        (
-            json!({ "funnel": { "steps": ["visit"], "split_at": 2 } }),
-            "beyond the last step",
-        ),
-        (
-            json!({ "funnel": { "steps": ["visit"], "histogram": [60, 5] } }),
-            "ascending order",
-        ),
+        (json!({ "where": { "currency": "EUR" } }), "expected event.FIELD"),
+        (json!({ "where": { "event.amount": { "above": 1 } } }), "`min` and `max`"),
+        (json!({ "funnel": { "steps": [{ "iss": "visit" }] } }), "unknown field `iss`"),
+        (json!({ "funnel": { "steps": ["visit"], "split_at": 0 } }), "counting from 1"),
+        (json!({ "funnel": { "steps": ["visit"], "split_at": 2 } }), "beyond the last step"),
+        (json!({ "funnel": { "steps": ["visit"], "histogram": [60, 5] } }), "ascending order"),
     ] {
         let why = match serde_json::from_value(config) {
-            Ok(query) => report::make("funnel", &log, &query)
-                .expect_err(says)
-                .to_string(),
+            Ok(query) => report::make("funnel", &log, &query).expect_err(says).to_string(),
             Err(error) => error.to_string(),
         };
         assert!(why.contains(says), "{why}");

@@ -22,14 +22,8 @@ fn a_customer_counts_in_each_period_in_which_they_entered_a_funnel() {
         let funnel =
             json!({ "steps": ["shop.cart", "shop.p*"], "over": "month", "mode": mode, key: limit });
         let found = make("funnel", &log, json!({ "funnel": funnel }));
-        let months = list(&found[0]["periods"])
-            .iter()
-            .map(|month| month["reached"].clone());
-        assert_eq!(
-            Value::from_iter(months),
-            json!([[2, 1], [2, 1]]),
-            "{funnel}"
-        );
+        let months = list(&found[0]["periods"]).iter().map(|month| month["reached"].clone());
+        assert_eq!(Value::from_iter(months), json!([[2, 1], [2, 1]]), "{funnel}");
         let april = json!({ "from": "2026-04-01", "to": "2026-05-01" });
         let found = make("funnel", &log, json!({ "funnel": funnel, "when": april }));
         assert_eq!(found[0]["steps"][1]["reached"], 1, "{funnel}");
@@ -59,18 +53,13 @@ fn conditions_negate_search_and_tell_long_numbers_apart() {
 #[test]
 fn an_excluded_event_leaves_no_trace() {
     let real = "ann visit 01-01 source=ads\nann shipped 01-03\nbob paid 01-01 amount=5";
-    let all = log(&format!(
-        "{real}\nann paid 01-02 source=test amount=900\ncy visit 01-01 source=test"
-    ));
+    let all =
+        log(&format!("{real}\nann paid 01-02 source=test amount=900\ncy visit 01-01 source=test"));
     let exclude = query(json!({ "exclude": { "event.source": { "not": "ads" } } })).exclude;
     let config =
         json!({ "measure": "amount", "pivot": { "rows": "activity", "columns": "vars.source" } });
     assert_eq!(
-        make(
-            "all,cases",
-            &report::excluding(&all, &exclude),
-            config.clone()
-        ),
+        make("all,cases", &report::excluding(&all, &exclude), config.clone()),
         make("all,cases", &log(real), config)
     );
 }
@@ -128,10 +117,7 @@ fn every_purchase_is_attributed_and_rows_show_what_they_added() {
     config["attribution"] = json!({ "channel": "event.source" });
     let found = make("attribution,pivot,warnings", &log, config.clone());
     let value = &found["attribution"]["value"];
-    assert_eq!(
-        value["models"]["linear"],
-        json!({ "ads": 25.0, "mail": 15.0 })
-    );
+    assert_eq!(value["models"]["linear"], json!({ "ads": 25.0, "mail": 15.0 }));
     assert_eq!(value["unattributed"], 700.0);
     assert_eq!(warned(&found), ["other_currencies: amounts in"]);
 
@@ -141,10 +127,7 @@ fn every_purchase_is_attributed_and_rows_show_what_they_added() {
         config["filter"] = filter;
         let found = make("cases", &log, config.clone());
         let row = &found["cases"][0]["vars"];
-        assert_eq!(
-            [&row["event.amount"], &row["event.currency"]],
-            [added, "EUR"]
-        );
+        assert_eq!([&row["event.amount"], &row["event.currency"]], [added, "EUR"]);
     }
 }
 
@@ -154,10 +137,7 @@ fn a_condition_that_matches_everything_changes_no_time() {
     for wanted in [Value::Null, json!({ "event.source": { "not": "test" } })] {
         let config = json!({ "pivot": { "rows": "next" }, "where": wanted });
         let found = make_with(SHOP, "pivot", &log, config);
-        assert_eq!(
-            rows(&found, "/wait/median"),
-            json!({ "paid": 864_000.0, "__END__": null })
-        );
+        assert_eq!(rows(&found, "/wait/median"), json!({ "paid": 864_000.0, "__END__": null }));
         assert_eq!(found["all"]["all"]["duration"]["median"], 864_000.0);
     }
 }
@@ -167,10 +147,7 @@ fn only_a_path_that_ended_without_converting_has_dropped_off() {
     let log = log("ann visit 01-01\nbob paid 01-01\nbob visit 01-02\ncy visit 06-01");
     let config = json!({ "goals": "paid", "pivot": { "rows": "activity" } });
     let found = make_with(SHOP, "pivot,dropoff", &log, config);
-    assert_eq!(
-        rows(&found["pivot"], "/dropped"),
-        json!({ "visit": 1, "paid": 0 })
-    );
+    assert_eq!(rows(&found["pivot"], "/dropped"), json!({ "visit": 1, "paid": 0 }));
     assert_eq!(found["dropoff"]["visit"]["dropped"], 1);
 }
 
@@ -188,8 +165,6 @@ fn a_markov_value_is_a_share_of_every_attributed_purchase() {
     config["filter"] =
         json!({ "credited": { "by": "event.source", "channel": "ads", "share": 0.5 } });
     let found = make("cases", &log, config);
-    let added = list(&found["cases"])
-        .iter()
-        .map(|row| row["vars"]["event.amount"].clone());
+    let added = list(&found["cases"]).iter().map(|row| row["vars"]["event.amount"].clone());
     assert_eq!(Value::from_iter(added), json!(["40", "0"]));
 }

@@ -9,46 +9,25 @@ fn each_payment_counts_under_its_own_currency() {
     let log = log("
         ann paid 01-01 amount=16000 currency=JPY
         ann paid 02-01 amount=20 currency=EUR");
-    for (by, measure) in [
-        ("vars.currency", "amount"),
-        ("event.currency", "event.amount"),
-    ] {
+    for (by, measure) in [("vars.currency", "amount"), ("event.currency", "event.amount")] {
         let found = make("pivot", &log, revenue(by, measure));
-        assert_eq!(
-            rows(&found, "/value/sum"),
-            json!({ "EUR": 20.0, "JPY": 16000.0 })
-        );
+        assert_eq!(rows(&found, "/value/sum"), json!({ "EUR": 20.0, "JPY": 16000.0 }));
     }
     for (key, condition, expected) in [
         ("filter", json!({ "vars": { "currency": "EUR" } }), 20.0),
         ("filter", json!({ "vars": { "currency": "JPY" } }), 16000.0),
-        (
-            "filter",
-            json!({ "not": { "vars": { "currency": "EUR" } } }),
-            16000.0,
-        ),
-        (
-            "filter",
-            json!({ "where": { "event.currency": "EUR" } }),
-            20.0,
-        ),
+        ("filter", json!({ "not": { "vars": { "currency": "EUR" } } }), 16000.0),
+        ("filter", json!({ "where": { "event.currency": "EUR" } }), 20.0),
         ("where", json!({ "vars.currency": ["JPY"] }), 16000.0),
         ("where", json!({ "event.amount": { "max": 100 } }), 20.0),
     ] {
         let mut config = revenue("year", "amount");
         config[key] = condition;
-        assert_eq!(
-            sum(&make("pivot", &log, config.clone())),
-            expected,
-            "{config}"
-        );
+        assert_eq!(sum(&make("pivot", &log, config.clone())), expected, "{config}");
     }
     let config = json!({ "measure": "event.amount", "where": { "event.currency": "JPY" } });
     let totals = make("totals", &log, config);
-    assert_eq!(
-        (&totals["events"], &totals["value"]["sum"]),
-        (&json!(1), &json!(16000.0))
-    );
+    assert_eq!((&totals["events"], &totals["value"]["sum"]), (&json!(1), &json!(16000.0)));
 }
 
 #[test]
@@ -65,10 +44,7 @@ fn orders_without_a_numeric_amount_add_nothing_and_are_reported() {
         let value = json!({ "n": 2, "sum": 620.0, "mean": 310.0 });
         assert_eq!(found["pivot"]["all"]["all"]["value"], value);
         assert_eq!(found["pivot"]["amount_rule"], "own");
-        assert_eq!(
-            warned(&found),
-            ["missing_amount: 2 events", "not_numeric: 1 event"]
-        );
+        assert_eq!(warned(&found), ["missing_amount: 2 events", "not_numeric: 1 event"]);
     }
     // No payment in February has an amount, which must not change the rule.
     let mut config = revenue("year", "amount");
@@ -90,20 +66,11 @@ fn a_later_stage_takes_each_amount_once() {
     let found = make("pivot,warnings", &log, config(json!("shipped")));
     assert_eq!(sum(&found["pivot"]), 1815.0);
     assert_eq!(found["pivot"]["amount_rule"], "carried");
-    assert_eq!(
-        warned(&found),
-        ["carried_amount: 3 events", "missing_amount: 1 event"]
-    );
+    assert_eq!(warned(&found), ["carried_amount: 3 events", "missing_amount: 1 event"]);
     // Bob's shipment is a path of its own, and the amount belongs to his previous one.
-    assert_eq!(
-        sum(&make_with(SHOP, "pivot", &log, config(json!("shipped")))),
-        1800.0
-    );
+    assert_eq!(sum(&make_with(SHOP, "pivot", &log, config(json!("shipped")))), 1800.0);
     let found = make("pivot,warnings", &log, config(Value::Null));
-    assert_eq!(
-        rows(&found["pivot"], "/value/sum"),
-        json!({ "paid": 1815.0, "shipped": 0.0 })
-    );
+    assert_eq!(rows(&found["pivot"], "/value/sum"), json!({ "paid": 1815.0, "shipped": 0.0 }));
     assert_eq!(found["warnings"], json!([]));
 }
 
@@ -142,10 +109,7 @@ fn funnels_and_attribution_see_merged_repeats() {
     assert_eq!(found["attribution"]["value"]["unattributed"], 30.0);
     assert_eq!(found["warnings"], json!([]));
     config["during"] = json!({ "from": "2026-02-01" });
-    assert_eq!(
-        make_with(SHOP, "attribution", &log, config)["value"]["unattributed"],
-        30.0
-    );
+    assert_eq!(make_with(SHOP, "attribution", &log, config)["value"]["unattributed"], 30.0);
 }
 
 #[test]
@@ -176,16 +140,10 @@ fn reports_warn_when_only_some_of_their_events_have_a_property() {
         (
             "totals",
             json!({ "measure": "event.amount" }),
-            vec![
-                "missing_amount: 1 event",
-                "several_activities: sums combine",
-            ],
+            vec!["missing_amount: 1 event", "several_activities: sums combine"],
         ),
     ] {
-        assert_eq!(
-            warned(&make(&format!("{report},warnings"), &log, config)),
-            expected
-        );
+        assert_eq!(warned(&make(&format!("{report},warnings"), &log, config)), expected);
     }
 }
 
@@ -204,10 +162,7 @@ fn purchases_are_credited_to_the_last_event_before_them() {
     config["pivot"]["after"] =
         json!({ "event": "sent", "window_s": 7 * DAY, "at": { "to": "2026-02-01" } });
     let found = make("pivot,warnings", &log, config);
-    assert_eq!(
-        rows(&found["pivot"], "/value/sum"),
-        json!({ "offer": 30.0 })
-    );
+    assert_eq!(rows(&found["pivot"], "/value/sum"), json!({ "offer": 30.0 }));
     assert_eq!(found["warnings"], json!([]));
 }
 
@@ -230,10 +185,7 @@ fn a_period_selects_conversions_whose_touches_may_be_older() {
         "attribution": { "channel": "event.source", "window_s": 30 * DAY },
     });
     let found = make("attribution", &log, config);
-    assert_eq!(
-        found["value"]["models"]["first_touch"],
-        json!({ "ads": 100.0, "mail": 30.0 })
-    );
+    assert_eq!(found["value"]["models"]["first_touch"], json!({ "ads": 100.0, "mail": 30.0 }));
     // Cat's touch led to her earlier order, and Dan had not converted by the end of February.
     assert_eq!(found["value"]["unattributed"], 5.0);
     assert_eq!([&found["conversions"], &found["nulls"]], [2, 1]);

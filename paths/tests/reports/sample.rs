@@ -15,12 +15,7 @@ const ORIGIN: i64 = 1_766_188_800;
 /// Events are multiples of this many seconds apart, so that waits often equal a window.
 pub const TICK: i64 = 37 * 3_600 + 900;
 pub const GOAL: usize = 1;
-pub const ZONES: [&str; 4] = [
-    "UTC",
-    "Asia/Kathmandu",
-    "America/Santiago",
-    "Europe/Amsterdam",
-];
+pub const ZONES: [&str; 4] = ["UTC", "Asia/Kathmandu", "America/Santiago", "Europe/Amsterdam"];
 
 #[derive(Clone, Debug)]
 pub struct Path {
@@ -36,10 +31,7 @@ impl Path {
     }
 
     pub fn amount(&self) -> Option<f64> {
-        self.amount
-            .parse()
-            .ok()
-            .filter(|amount: &f64| amount.is_finite())
+        self.amount.parse().ok().filter(|amount: &f64| amount.is_finite())
     }
 
     pub fn last(&self) -> (usize, i64) {
@@ -65,11 +57,8 @@ pub fn paths() -> impl Strategy<Value = Vec<Path>> {
         });
     let plans = select(vec!["", "free", "pro"]);
     let amounts = select(vec!["", "10", "0.25", "-3.5", "n/a", "NaN"]);
-    let path = (events, plans, amounts).prop_map(|(events, plan, amount)| Path {
-        events,
-        plan,
-        amount,
-    });
+    let path =
+        (events, plans, amounts).prop_map(|(events, plan, amount)| Path { events, plan, amount });
     vec(path, 1..14)
 }
 
@@ -83,10 +72,7 @@ pub fn list(value: &Value) -> &[Value] {
 
 pub fn assert_near(found: &Value, expected: f64) {
     let number = found.as_f64().unwrap_or_default();
-    assert!(
-        (number - expected).abs() < 1e-5,
-        "expected {expected}, found {found}"
-    );
+    assert!((number - expected).abs() < 1e-5, "expected {expected}, found {found}");
 }
 
 impl Sample {
@@ -99,24 +85,13 @@ impl Sample {
             log.set(case, path.events[0].1 * 1_000_000, 1, path.plan);
             for (activity, time) in &path.events {
                 let (activity, time) = (NAMES[*activity], time * 1_000_000);
-                log.add(&Event {
-                    case,
-                    activity,
-                    time,
-                    start: None,
-                })
-                .expect("no reserved name");
+                log.add(&Event { case, activity, time, start: None }).expect("no reserved name");
             }
         }
         config["time_zone"] = zone.into();
         config["goals"] = NAMES[GOAL].into();
         config["measure"] = "amount".into();
-        Sample {
-            paths,
-            log: log.build(),
-            zone: TimeZone::get(zone).expect("a zone"),
-            config,
-        }
+        Sample { paths, log: log.build(), zone: TimeZone::get(zone).expect("a zone"), config }
     }
 
     pub fn report(&self, name: &str, filter: Value) -> Value {
@@ -130,11 +105,7 @@ impl Sample {
     pub fn check(&self, found: &Value, filter: Value, counts: impl Fn(&Path) -> bool) {
         let expected = (0..self.paths.len()).filter(|at| counts(&self.paths[*at]));
         let expected: BTreeSet<String> = expected.map(|at| at.to_string()).collect();
-        assert_eq!(
-            found.as_u64().unwrap_or_default(),
-            expected.len() as u64,
-            "{filter}"
-        );
+        assert_eq!(found.as_u64().unwrap_or_default(), expected.len() as u64, "{filter}");
         let selected = self.report("cases", filter.clone());
         let selected = list(&selected["cases"]).iter();
         let selected = selected.map(|row| row["case"].as_str().expect("a name").to_owned());
@@ -150,11 +121,7 @@ impl Sample {
     }
 
     pub fn now(&self) -> i64 {
-        self.paths
-            .iter()
-            .map(|path| path.last().1)
-            .max()
-            .expect("a path")
+        self.paths.iter().map(|path| path.last().1).max().expect("a path")
     }
 
     pub fn local(&self, seconds: i64) -> Zoned {
@@ -178,11 +145,7 @@ impl Sample {
     pub fn key(&self, by: &str, path: &Path, at: usize) -> String {
         match by {
             "activity" => NAMES[path.events[at].0].to_owned(),
-            "next" => path
-                .events
-                .get(at + 1)
-                .map_or("__END__", |next| NAMES[next.0])
-                .to_owned(),
+            "next" => path.events.get(at + 1).map_or("__END__", |next| NAMES[next.0]).to_owned(),
             "first" => NAMES[path.events[0].0].to_owned(),
             "last" => NAMES[path.last().0].to_owned(),
             "version" => "0".to_owned(),

@@ -17,12 +17,8 @@ pub fn log(lines: &str) -> Log {
     for line in lines.trim().lines() {
         let words: Vec<&str> = line.split_whitespace().collect();
         let time: jiff::Timestamp = format!("2026-{}T12:00Z", words[2]).parse().expect(line);
-        let event = Event {
-            case: words[0],
-            activity: words[1],
-            time: time.as_microsecond(),
-            start: None,
-        };
+        let event =
+            Event { case: words[0], activity: words[1], time: time.as_microsecond(), start: None };
         log.add(&event).expect("no reserved name");
         for word in &words[3..] {
             let (field, text) = word.split_once('=').expect(line);

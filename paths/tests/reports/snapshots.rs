@@ -38,12 +38,7 @@ fn log(query: &Query) -> Log {
             let second = 1_700_000_000 + number * 4 * 86_400 + at * (number % 7 + 1) * 18_001;
             let time = second * 1_000_000;
             let start = has_starts.then_some((second - number % 4 * 14_400) * 1_000_000);
-            let event = Event {
-                case: &case,
-                activity,
-                time,
-                start,
-            };
+            let event = Event { case: &case, activity, time, start };
             log.add(&event).expect("no reserved name");
             if !query.variables.is_empty() {
                 log.set(&case, time, 0, &amount);
@@ -59,11 +54,9 @@ fn each_snapshot(mut check: impl FnMut(&'static str, Value, &str)) {
     for line in include_str!("snapshots.txt").lines() {
         match line.split_once(' ').expect(line) {
             ("query", text) => query = serde_json::from_str(text).expect(line),
-            (name, snapshot) => check(
-                name,
-                report::make(name, &log(&query), &query).expect(name),
-                snapshot,
-            ),
+            (name, snapshot) => {
+                check(name, report::make(name, &log(&query), &query).expect(name), snapshot)
+            }
         }
     }
 }

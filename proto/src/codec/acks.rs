@@ -26,9 +26,7 @@ pub fn encode_ack(ack @ Ack { number, result: _ }: &Ack) -> Vec<u8> {
 
 fn receipt_of(ack: &Ack) -> Option<&Receipt> {
     match &ack.result {
-        Some(ItemResult {
-            result: Some(item_result::Result::Receipt(receipt)),
-        }) => Some(receipt),
+        Some(ItemResult { result: Some(item_result::Result::Receipt(receipt)) }) => Some(receipt),
         _ => None,
     }
 }
@@ -76,13 +74,7 @@ fn write_receipt(out: &mut Writer, receipt: &Receipt) {
 }
 
 fn write_part(out: &mut Writer, part: &ReceiptPart) {
-    let ReceiptPart {
-        execution,
-        journey,
-        instance,
-        run,
-        fate,
-    } = part;
+    let ReceiptPart { execution, journey, instance, run, fate } = part;
     out.bytes(1, execution.as_bytes());
     out.bytes(2, journey.as_bytes());
     out.bytes(3, instance.as_bytes());
@@ -117,10 +109,7 @@ mod tests {
             item_result::Result::Receipt(Receipt {
                 source: "x".repeat(size),
                 signal_id: "s".into(),
-                customer: Some(Identifier {
-                    name: "id".into(),
-                    value: "a".repeat(size % 2),
-                }),
+                customer: Some(Identifier { name: "id".into(), value: "a".repeat(size % 2) }),
                 decision: "d".into(),
                 position: Some(Position { shard: 1, index: 2 }),
                 at: 9,
@@ -145,13 +134,9 @@ mod tests {
         ]);
         let acks = (0..).zip(results).map(|(number, result)| Ack {
             number,
-            result: Some(ItemResult {
-                result: Some(result),
-            }),
+            result: Some(ItemResult { result: Some(result) }),
         });
-        let response = StreamResponse {
-            acks: acks.collect(),
-        };
+        let response = StreamResponse { acks: acks.collect() };
         let written = Vec::from_iter(response.acks.iter().flat_map(encode_ack));
         assert_eq!(written, response.encode_to_vec());
     }

@@ -15,10 +15,7 @@ pub struct Encoded<T> {
 impl<T> Encoded<T> {
     /// Joins several encoded `T`s. In protobuf, this appends their repeated fields to each other.
     pub fn joined(pieces: Vec<Vec<u8>>) -> Encoded<T> {
-        Encoded {
-            pieces,
-            message: PhantomData,
-        }
+        Encoded { pieces, message: PhantomData }
     }
 }
 

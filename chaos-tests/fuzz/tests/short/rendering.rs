@@ -17,25 +17,15 @@ fn capped(work: fn()) {
         return work();
     }
     let output = Command::new("sh")
-        .args([
-            "-c",
-            &format!("ulimit -d {} && exec \"$0\" \"$@\"", CAP_MIB << 10),
-        ])
+        .args(["-c", &format!("ulimit -d {} && exec \"$0\" \"$@\"", CAP_MIB << 10)])
         .arg(std::env::current_exe().unwrap())
-        .args([
-            std::thread::current().name().unwrap(),
-            "--exact",
-            "--nocapture",
-        ])
+        .args([std::thread::current().name().unwrap(), "--exact", "--nocapture"])
         .env(CHILD, "1")
         .output()
         .unwrap();
     let printed = [output.stdout, output.stderr].concat();
     let printed = String::from_utf8_lossy(&printed);
-    assert!(
-        output.status.success() && printed.contains(" 1 passed"),
-        "{printed}"
-    );
+    assert!(output.status.success() && printed.contains(" 1 passed"), "{printed}");
 }
 
 fn render(body: &str) -> Result<usize, String> {
@@ -73,10 +63,7 @@ fn every_step_that_multiplies_its_input_stops_at_the_budget() {
             "{% assign a = [{'a': {'a': {'a': 1}}}, 1] %}".to_owned()
                 + &times(30, "{% assign a = a | concat: a %}"),
             // The template and the layout each fit the rendering budget, but together they exceed it.
-            format!(
-                "{copies}{}\n===\n{copies}{{{{ content }}}}",
-                times(2_500, "<ul><li>a")
-            ),
+            format!("{copies}{}\n===\n{copies}{{{{ content }}}}", times(2_500, "<ul><li>a")),
         ] {
             let why = render(&body).unwrap_err();
             assert!(why.contains("exceeds the budget"), "{why}");

@@ -56,21 +56,14 @@ async fn main() -> ExitCode {
             args.only.is_empty() || args.only.iter().any(|o| k.words().starts_with(o.as_str()))
         })
         .collect();
-    if let Some(unknown) = args
-        .only
-        .iter()
-        .find(|only| !kinds.iter().any(|kind| kind.words().starts_with(*only)))
+    if let Some(unknown) =
+        args.only.iter().find(|only| !kinds.iter().any(|kind| kind.words().starts_with(*only)))
     {
         let words: Vec<&str> = Kind::ALL.iter().map(|k| k.words()).collect();
-        eprintln!(
-            "error: --only {unknown} names none of: {}",
-            words.join("; ")
-        );
+        eprintln!("error: --only {unknown} names none of: {}", words.join("; "));
         return ExitCode::from(2);
     }
-    let seed = args
-        .seed
-        .unwrap_or_else(|| u64::from(rand::random::<u32>()));
+    let seed = args.seed.unwrap_or_else(|| u64::from(rand::random::<u32>()));
     eprintln!("seed {seed}");
     let debug = cfg!(debug_assertions);
     let plan = Plan {
@@ -126,8 +119,7 @@ async fn run_and_report(plan: &Plan, to: &Path) -> Result<Option<About>> {
 /// The commit under test, according to `git describe`.
 fn commit() -> String {
     let mut git = Command::new("git");
-    git.current_dir(binary::workspace())
-        .args(["describe", "--always", "--dirty", "--abbrev=10"]);
+    git.current_dir(binary::workspace()).args(["describe", "--always", "--dirty", "--abbrev=10"]);
     let commit = git.output().ok().filter(|o| o.status.success());
     let commit = commit.map(|o| String::from_utf8_lossy(&o.stdout).trim().to_owned());
     commit.unwrap_or_else(|| "an unknown commit".into())

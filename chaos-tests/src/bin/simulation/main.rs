@@ -159,9 +159,7 @@ fn main() -> ExitCode {
         eprintln!("error: {error:#}");
         return ExitCode::from(2);
     }
-    let first = args
-        .seed
-        .unwrap_or_else(|| u64::from(rand::random::<u32>()));
+    let first = args.seed.unwrap_or_else(|| u64::from(rand::random::<u32>()));
     match run(&args, first) {
         Ok(bad) => ExitCode::from(bad as u8),
         Err(error) => {
@@ -188,14 +186,9 @@ fn plans(args: &Args, seed: u64) -> Vec<Plan> {
 /// The command that reproduces a simulation.
 fn again(plan: &Plan, settings: &[Setting]) -> String {
     let of = of(plan);
-    let set: String = settings
-        .iter()
-        .map(|(name, number)| format!(" --set {name}={number}"))
-        .collect();
-    format!(
-        "cargo run --release -p chaos-tests -- --seed {} --of {of}{set} --verbose",
-        plan.seed
-    )
+    let set: String =
+        settings.iter().map(|(name, number)| format!(" --set {name}={number}")).collect();
+    format!("cargo run --release -p chaos-tests -- --seed {} --of {of}{set} --verbose", plan.seed)
 }
 
 fn of(plan: &Plan) -> &'static str {
@@ -294,10 +287,7 @@ fn run(args: &Args, first: u64) -> anyhow::Result<Bad> {
         worst.len()
     )?;
     // The lowest code is the most serious: safety, then liveness, then a crash.
-    Ok(worst
-        .into_iter()
-        .min_by_key(|bad| *bad as u8)
-        .unwrap_or(Bad::Not))
+    Ok(worst.into_iter().min_by_key(|bad| *bad as u8).unwrap_or(Bad::Not))
 }
 
 fn how_bad(plan: &Plan) -> Bad {

@@ -99,8 +99,6 @@ fn arrivals(hook: &Hook) -> BTreeMap<String, usize> {
 }
 
 async fn wait_for(hook: &Hook, count: usize) -> Result<()> {
-    until("the webhooks arrive", WITHIN, async || {
-        Ok((arrivals(hook).len() >= count).then_some(()))
-    })
-    .await
+    until("the webhooks arrive", WITHIN, async || Ok((arrivals(hook).len() >= count).then_some(())))
+        .await
 }

@@ -125,10 +125,7 @@ pub async fn measure(args: &Args) -> Result<Vec<(&'static str, Vec<f64>)>> {
     let start = |name| Subject::start(name, args.cluster.setup());
     let mut subjects = Vec::new();
     if args.against.is_some() {
-        let setup = Setup {
-            binary: args.against.clone(),
-            ..args.cluster.setup()
-        };
+        let setup = Setup { binary: args.against.clone(), ..args.cluster.setup() };
         subjects.push(Subject::start("The other build", setup).await?);
     }
     subjects.extend([
@@ -156,9 +153,7 @@ pub async fn run(args: &Args) -> Result<bool> {
         let [_, cost, _] = quartiles(costs.iter().copied());
         let pairs = costs.iter().zip(&measured[0].1);
         let [low, ratio, high] = quartiles(pairs.map(|(cost, first)| cost / first));
-        say(format_args!(
-            "| {name} | {cost:.0} µs | {ratio:.3} | {low:.3} to {high:.3} |"
-        ))?;
+        say(format_args!("| {name} | {cost:.0} µs | {ratio:.3} | {low:.3} to {high:.3} |"))?;
     }
     Ok(true)
 }

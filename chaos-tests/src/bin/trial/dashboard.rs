@@ -12,14 +12,8 @@ use std::time::{Duration, Instant};
 use xxhash_rust::xxh3::xxh3_64;
 
 const PATHS: &str = "paths: shop\ntouchpoints: [web.*, shop.*, mail.*]";
-const TYPES: [&str; 6] = [
-    "web.visited",
-    "web.searched",
-    "mail.opened",
-    "shop.added",
-    "shop.removed",
-    "shop.paid",
-];
+const TYPES: [&str; 6] =
+    ["web.visited", "web.searched", "mail.opened", "shop.added", "shop.removed", "shop.paid"];
 const COUNTRIES: [&str; 5] = ["DE", "FR", "JP", "NL", "US"];
 const EVENTS: u64 = 5;
 const DAY: u64 = 86_400;
@@ -54,11 +48,7 @@ struct Event {
 fn events(customer: u64) -> impl Iterator<Item = Event> {
     let draw = move |salt: u64| xxh3_64(&(customer * 16 + salt).to_le_bytes());
     (0..EVENTS).map(move |step| {
-        let kind = TYPES[if step == 0 {
-            0
-        } else {
-            draw(step) as usize % TYPES.len()
-        }];
+        let kind = TYPES[if step == 0 { 0 } else { draw(step) as usize % TYPES.len() }];
         Event {
             customer,
             step,
@@ -111,19 +101,13 @@ fn cards() -> [Vec<wire::PathReportRequest>; 2] {
         vec![
             card("totals", json!({})),
             card("funnel", json!({ "funnel": funnel })),
-            card(
-                "pivot",
-                json!({ "pivot": { "rows": "activity", "timings": false } }),
-            ),
+            card("pivot", json!({ "pivot": { "rows": "activity", "timings": false } })),
             card("pivot", by_week),
             card("cohorts", json!({ "cohorts": { "period": "month" } })),
             card("dfg", json!({})),
         ],
         vec![
-            card(
-                "totals",
-                json!({ "variables": { "amount": amount }, "measure": "amount" }),
-            ),
+            card("totals", json!({ "variables": { "amount": amount }, "measure": "amount" })),
             card("pivot", by_country),
         ],
     ]
@@ -151,33 +135,21 @@ fn duckdb(customers: u64) -> Result<(f64, Value)> {
     let mut out = std::io::BufWriter::new(file.as_file());
     writeln!(out, "customer,activity,t,country,amount")?;
     for e in (0..customers).flat_map(events) {
-        let amount = e
-            .amount
-            .map(|amount| amount.to_string())
-            .unwrap_or_default();
-        writeln!(
-            out,
-            "c{},{},{}000000,{},{amount}",
-            e.customer, e.kind, e.second, e.country
-        )?;
+        let amount = e.amount.map(|amount| amount.to_string()).unwrap_or_default();
+        writeln!(out, "c{},{},{}000000,{},{amount}", e.customer, e.kind, e.second, e.country)?;
     }
     out.flush()?;
     let python = std::env::var_os("SOJOURN_PYTHON").unwrap_or_else(|| "python3".into());
     let script = include_str!("../../../python/dashboard.py");
-    let output = std::process::Command::new(python)
-        .args(["-c", script])
-        .arg(file.path())
-        .output()?;
+    let output =
+        std::process::Command::new(python).args(["-c", script]).arg(file.path()).output()?;
     let error = String::from_utf8_lossy(&output.stderr);
     ensure!(
         output.status.success(),
         "DuckDB failed; set SOJOURN_PYTHON to a Python that has it: {error}"
     );
     let found: Value = serde_json::from_slice(&output.stdout)?;
-    Ok((
-        found["seconds"].as_f64().context("no time")?,
-        found["numbers"].clone(),
-    ))
+    Ok((found["seconds"].as_f64().context("no time")?, found["numbers"].clone()))
 }
 
 fn median(mut times: Vec<Duration>) -> Duration {
@@ -197,27 +169,15 @@ pub async fn run(args: &Args) -> Result<bool> {
     tokio::time::sleep(Duration::from_secs(args.seconds)).await;
     let total = args.customers + 100 * ROUNDS as u64;
     let (reference, expected) = duckdb(total)?;
-    say(format_args!(
-        "| Measurement | Time | Ratio to DuckDB |\n| --- | --- | --- |"
-    ))?;
+    say(format_args!("| Measurement | Time | Ratio to DuckDB |\n| --- | --- | --- |"))?;
     let row = |name: &str, time: Duration| {
-        say(format_args!(
-            "| {name} | {} | {:.3} |",
-            shown(time),
-            time.as_secs_f64() / reference
-        ))
+        say(format_args!("| {name} | {} | {:.3} |", shown(time), time.as_secs_f64() / reference))
     };
     row("DuckDB, eight cards", Duration::from_secs_f64(reference))?;
 
     let [plain, with_data] = cards();
-    row(
-        "First load of the six cards without variables",
-        load(&client, &plain).await?.1,
-    )?;
-    row(
-        "First load of the two cards with variables",
-        load(&client, &with_data).await?.1,
-    )?;
+    row("First load of the six cards without variables", load(&client, &plain).await?.1)?;
+    row("First load of the two cards with variables", load(&client, &with_data).await?.1)?;
     let all = [plain, with_data].concat();
     let (mut changed, mut unchanged) = (Vec::new(), Vec::new());
     for first in (args.customers..total).step_by(100) {
@@ -227,19 +187,13 @@ pub async fn run(args: &Args) -> Result<bool> {
     }
     row("Eight cards after new signals", median(changed))?;
     row("Eight cards, unchanged", median(unchanged))?;
-    row(
-        "Another workspace of 100 customers, first load",
-        load(&small, &all).await?.1,
-    )?;
+    row("Another workspace of 100 customers, first load", load(&small, &all).await?.1)?;
     send(&small, 100..110).await?;
     row("The same after new signals", load(&small, &all).await?.1)?;
 
     let reports = load(&client, &all).await?.0;
-    let found = [
-        &reports[0]["cases"],
-        &reports[6]["value"]["sum"],
-        &reports[1][0]["steps"][2]["reached"],
-    ];
+    let found =
+        [&reports[0]["cases"], &reports[6]["value"]["sum"], &reports[1][0]["steps"][2]["reached"]];
     let is_exact = (0..3).all(|at| found[at].as_f64() == expected[at].as_f64());
     say(format_args!(
         "\nCustomers, revenue and completed funnels: {}; DuckDB: {expected}",
@@ -251,9 +205,7 @@ pub async fn run(args: &Args) -> Result<bool> {
 
 /// Compares the latency of signals with and without a dashboard that reloads continuously.
 async fn latency(args: &Args, client: &Client, cards: &[wire::PathReportRequest]) -> Result<()> {
-    client
-        .publish(sojourn_chaos_tests::load::JOURNEY, "trial")
-        .await?;
+    client.publish(sojourn_chaos_tests::load::JOURNEY, "trial").await?;
     let ticks = ticking(client.clone(), args.rate, "tick");
     let period = Duration::from_secs(args.seconds);
     tokio::time::sleep(period / 5).await;
@@ -264,10 +216,7 @@ async fn latency(args: &Args, client: &Client, cards: &[wire::PathReportRequest]
     while loads.is_empty() || busy.elapsed() < period {
         loads.push(load(client, cards).await?.1);
     }
-    let (before, during) = (
-        times(&ticks, quiet, busy).1,
-        times(&ticks, busy, Instant::now()).1,
-    );
+    let (before, during) = (times(&ticks, quiet, busy).1, times(&ticks, busy, Instant::now()).1);
     ticks.finish().await?;
     say(format_args!(
         "At {} signals per second, the dashboard takes {}. Signal p99 is {before:.1?} without it and {during:.1?} with it, a ratio of {:.2}.",

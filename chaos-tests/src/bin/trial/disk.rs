@@ -30,10 +30,7 @@ fn signal(chance: &mut impl RngExt, customers: u64) -> Result<Signal> {
     });
     let customer = format!("customer-{}@example.org", chance.random_range(0..customers));
     let signal = Signal::with_id("l.tick", format!("{:032x}", chance.random::<u128>()));
-    Ok(signal
-        .source("shop")
-        .customer("email", customer)
-        .data(&data)?)
+    Ok(signal.source("shop").customer("email", customer).data(&data)?)
 }
 
 fn bytes_in(path: &Path) -> Result<u64> {
@@ -45,12 +42,8 @@ fn bytes_in(path: &Path) -> Result<u64> {
 
 pub async fn run(args: &Args) -> Result<bool> {
     // Frequent checkpoints imitate weeks of traffic, in which a checkpoint rarely has two signals for one customer.
-    let mut server = Server::start(
-        args.cluster
-            .setup()
-            .env("SOJOURN_CHECKPOINT__EVERY_SECONDS", "2"),
-    )
-    .await?;
+    let mut server =
+        Server::start(args.cluster.setup().env("SOJOURN_CHECKPOINT__EVERY_SECONDS", "2")).await?;
     let (client, mut chance, signals) = (server.client()?, chance::of(1), args.thousands * 1_000);
     client.publish(JOURNEY, "trial").await?;
     for _ in 0..args.thousands {
@@ -67,17 +60,11 @@ pub async fn run(args: &Args) -> Result<bool> {
     server.crash().await?;
     for part in ["history/keyspaces", "history", "checkpoints", "log"] {
         let bytes = bytes_in(&server.data().join(part))?;
-        say(format_args!(
-            "{part}: {} MB, {} B a signal",
-            bytes / 1_000_000,
-            bytes / signals
-        ))?;
+        say(format_args!("{part}: {} MB, {} B a signal", bytes / 1_000_000, bytes / signals))?;
     }
     let (place, begun) = (server.scratch().join("backups"), Instant::now());
-    let backup = server
-        .commands()
-        .json(&["backup", "now", "--to", &place.display().to_string()])
-        .await?;
+    let backup =
+        server.commands().json(&["backup", "now", "--to", &place.display().to_string()]).await?;
     say(format_args!(
         "backup: {:.1?}, {} B a signal",
         begun.elapsed(),
@@ -87,7 +74,5 @@ pub async fn run(args: &Args) -> Result<bool> {
     let (restored, _) =
         restore::restored(&place.display().to_string(), args.cluster.setup()).await?;
     say(format_args!("restore and start: {:.1?}", begun.elapsed()))?;
-    restore::has_hashes_of(&restored, &backup)
-        .await
-        .map(|()| true)
+    restore::has_hashes_of(&restored, &backup).await.map(|()| true)
 }

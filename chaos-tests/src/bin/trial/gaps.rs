@@ -78,16 +78,8 @@ pub async fn run(args: &Args) -> Result<bool> {
     let rate = args.rate.unwrap_or(full / 2.0);
     let mut whole = true;
     for (about, pace, name) in [
-        (
-            format!("open loop, {rate:.0} a second"),
-            Pace::Rate(rate),
-            "open",
-        ),
-        (
-            format!("{} in flight", args.in_flight),
-            Pace::InFlight(args.in_flight),
-            "closed",
-        ),
+        (format!("open loop, {rate:.0} a second"), Pace::Rate(rate), "open"),
+        (format!("{} in flight", args.in_flight), Pace::InFlight(args.in_flight), "closed"),
     ] {
         if args.open_only && name != "open" {
             continue;
@@ -117,9 +109,7 @@ pub async fn open_loop(kills: u32, setup: Setup) -> Result<Killed> {
         rate: None,
         customers: 2_000,
         open_only: true,
-        cluster: crate::Cluster {
-            shards: setup.shards,
-        },
+        cluster: crate::Cluster { shards: setup.shards },
     };
     let mut chance = chance::chance("gaps")?;
     let mut cluster = Cluster::start(3, setup).await?;
@@ -149,10 +139,7 @@ async fn measure(args: &Args, cluster: &Cluster) -> Result<f64> {
     let until = Instant::now();
     let books = loading.finish().await?;
     let failed = books.failed.first();
-    ensure!(
-        failed.is_none(),
-        "in calm, a signal got no receipt: {failed:?}"
-    );
+    ensure!(failed.is_none(), "in calm, a signal got no receipt: {failed:?}");
     Ok(books.rate(from, until))
 }
 
@@ -177,10 +164,8 @@ async fn series(
     let calm_rate = loading.look(|b| b.rate(calm, Instant::now()));
     say(format_args!(
         "  calm: {calm_rate:.0} a second, longest gap of a shard {}",
-        calm_gap.map_or_else(
-            || "-".into(),
-            |(gap, shard)| format!("{} (shard {shard})", shown(gap))
-        )
+        calm_gap
+            .map_or_else(|| "-".into(), |(gap, shard)| format!("{} (shard {shard})", shown(gap)))
     ))?;
     let mut kills = Vec::new();
     for number in 1..=times {
@@ -205,15 +190,9 @@ async fn series(
         of(|k| k.back),
         books.acks.len(),
         books.failed.len(),
-        books
-            .failed
-            .first()
-            .map_or_else(String::new, |f| format!(", the first: {f}"))
+        books.failed.first().map_or_else(String::new, |f| format!(", the first: {f}"))
     ))?;
-    Ok(Series {
-        kills,
-        failed: books.failed.len(),
-    })
+    Ok(Series { kills, failed: books.failed.len() })
 }
 
 /// Kills one node, restarts it once all shards respond, and waits until the cluster is healthy.
@@ -251,13 +230,9 @@ async fn one(
     tokio::time::sleep(AFTER).await;
     let end = Instant::now();
     Ok(loading.look(|books| Kill {
-        gap: books
-            .longest_gap(killed, start)
-            .map_or(Duration::ZERO, |(gap, _)| gap),
+        gap: books.longest_gap(killed, start).map_or(Duration::ZERO, |(gap, _)| gap),
         slowest: books.slowest(killed, start).unwrap_or_default(),
-        back: books
-            .longest_gap(start, end)
-            .map_or(Duration::ZERO, |(gap, _)| gap),
+        back: books.longest_gap(start, end).map_or(Duration::ZERO, |(gap, _)| gap),
         whole,
     }))
 }

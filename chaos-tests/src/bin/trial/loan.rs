@@ -56,14 +56,9 @@ pub async fn run(args: &Args) -> Result<bool> {
         "--from is missing: the binary of the version that is upgraded"
     );
     if let Some(from) = &args.from {
-        let version = Command::new(std::path::absolute(from)?)
-            .arg("--version")
-            .output();
+        let version = Command::new(std::path::absolute(from)?).arg("--version").output();
         let version = version.with_context(|| format!("{} does not run", from.display()))?;
-        say(format_args!(
-            "from {}",
-            String::from_utf8_lossy(&version.stdout).trim()
-        ))?;
+        say(format_args!("from {}", String::from_utf8_lossy(&version.stdout).trim()))?;
     }
     say(format_args!(
         "{source}, {} rows of {} applications, into three nodes with {} shards",
@@ -76,10 +71,7 @@ pub async fn run(args: &Args) -> Result<bool> {
     let mut exact = true;
     for (what, incident) in [
         (LoanScenario::Calm, Incident::Calm),
-        (
-            LoanScenario::Kill,
-            Incident::Kill(Duration::from_secs(args.away)),
-        ),
+        (LoanScenario::Kill, Incident::Kill(Duration::from_secs(args.away))),
         (LoanScenario::Drain, Incident::Drain),
         (LoanScenario::Join, Incident::Join),
         (LoanScenario::Replace, Incident::Replace),
@@ -125,10 +117,7 @@ async fn once(args: &Args, incident: Incident, part: &Part, seed: u64) -> Result
         receipts: if replaced { 1 } else { 50 },
     };
     let row = import_under(incident, &mut cluster, part, &mut chance, look).await?;
-    if matches!(
-        incident,
-        Incident::Calm | Incident::Replace | Incident::Upgrade
-    ) {
+    if matches!(incident, Incident::Calm | Incident::Replace | Incident::Upgrade) {
         import_again(&cluster, part).await?;
         cluster.verify().await?;
     }

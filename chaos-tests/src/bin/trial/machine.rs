@@ -31,11 +31,8 @@ pub fn about() -> Result<String> {
         true => "",
         false => " and changes on top",
     };
-    let mut build = if cfg!(debug_assertions) {
-        "debug build".to_owned()
-    } else {
-        "release build".to_owned()
-    };
+    let mut build =
+        if cfg!(debug_assertions) { "debug build".to_owned() } else { "release build".to_owned() };
     if let Some(server) = std::env::var_os("SOJOURN_BIN") {
         build += &format!(" running {}", server.display());
     }

@@ -61,10 +61,7 @@ struct Cluster {
 
 impl Cluster {
     fn setup(self) -> sojourn_chaos_tests::process::Setup {
-        sojourn_chaos_tests::process::Setup {
-            shards: self.shards,
-            ..Default::default()
-        }
+        sojourn_chaos_tests::process::Setup { shards: self.shards, ..Default::default() }
     }
 }
 

@@ -93,13 +93,7 @@ pub async fn run(args: &Args) -> Result<bool> {
     let change = cluster.apply(vec![remove(dead)]).await?;
     cluster.done(&change).await?;
     let status = cluster.whole(3).await?;
-    even &= report(
-        "a dead node replaced by a new one",
-        &loading,
-        begun,
-        before,
-        &status,
-    )?;
+    even &= report("a dead node replaced by a new one", &loading, begun, before, &status)?;
 
     let books = loading.finish().await?;
     cluster.verify().await.context("after all moves")?;
@@ -107,10 +101,7 @@ pub async fn run(args: &Args) -> Result<bool> {
         "the replicas are equal; {} signals answered, {} not{}",
         books.acks.len(),
         books.failed.len(),
-        books
-            .failed
-            .first()
-            .map_or_else(String::new, |f| format!(", the first: {f}"))
+        books.failed.first().map_or_else(String::new, |f| format!(", the first: {f}"))
     ))?;
     Ok(even && books.failed.is_empty())
 }
@@ -133,10 +124,7 @@ async fn make(args: &Args, cluster: &Cluster) -> Result<f64> {
     let until = Instant::now();
     let books = loading.finish().await?;
     let failed = books.failed.first();
-    ensure!(
-        failed.is_none(),
-        "in calm, a signal got no receipt: {failed:?}"
-    );
+    ensure!(failed.is_none(), "in calm, a signal got no receipt: {failed:?}");
     Ok(books.rate(begun + WARM.min(until.duration_since(begun) / 2), until))
 }
 
@@ -166,10 +154,7 @@ fn report(
         "{what}: {}; {rate:.0} a second ({lost:.0} % lost), {worst:.0} in the worst second; longest gap of a shard {}, \
          slowest call {} ({})",
         shown(now.duration_since(begun)),
-        gap.map_or_else(
-            || "-".into(),
-            |(gap, shard)| format!("{} (shard {shard})", shown(gap))
-        ),
+        gap.map_or_else(|| "-".into(), |(gap, shard)| format!("{} (shard {shard})", shown(gap))),
         shown(slowest),
         load()?
     ))?;
@@ -186,9 +171,7 @@ fn report(
             .map(|(_, owns, replicas)| if of == 1 { *owns } else { *replicas })
             .collect();
         let mean = f64::from(counts.iter().sum::<u32>()) / counts.len().max(1) as f64;
-        let within = counts
-            .iter()
-            .all(|count| (f64::from(*count) - mean).abs() <= mean * EVEN);
+        let within = counts.iter().all(|count| (f64::from(*count) - mean).abs() <= mean * EVEN);
         even &= within;
         say(format_args!(
             "  {kind} {counts:?}, {} a quarter of even ({mean:.1})",

@@ -18,10 +18,8 @@ pub async fn start_all(
     when: Option<&str>,
 ) -> Result<()> {
     let each = stream::iter(customers.map(Ok::<_, anyhow::Error>));
-    each.try_for_each_concurrent(IN_FLIGHT, async |number| {
-        start(client, kind, number, when).await
-    })
-    .await
+    each.try_for_each_concurrent(IN_FLIGHT, async |number| start(client, kind, number, when).await)
+        .await
 }
 
 async fn start(client: &Client, kind: &str, number: usize, when: Option<&str>) -> Result<()> {
@@ -58,18 +56,10 @@ pub fn ticking(client: Client, rate: f64, name: &str) -> Load {
 /// Returns the p50 and p99 latency of the signals that were due in a period.
 pub fn times(load: &Load, from: Instant, to: Instant) -> (Duration, Duration) {
     load.look(|books| {
-        let within = books
-            .acks
-            .iter()
-            .filter(|ack| ack.due >= from && ack.due < to);
+        let within = books.acks.iter().filter(|ack| ack.due >= from && ack.due < to);
         let mut times: Vec<Duration> = within.map(|ack| ack.at - ack.due).collect();
         times.sort();
-        let at = |part: usize| {
-            times
-                .get(times.len() * part / 100)
-                .copied()
-                .unwrap_or_default()
-        };
+        let at = |part: usize| times.get(times.len() * part / 100).copied().unwrap_or_default();
         (at(50), at(99))
     })
 }

@@ -35,12 +35,7 @@ pub struct Args {
     #[arg(long, default_value = "1,3", value_name = "N,…", value_delimiter = ',', value_parser = clap::value_parser!(u8).range(1..))]
     nodes: Vec<u8>,
     /// The rates at which to measure latency, in signals per second
-    #[arg(
-        long,
-        default_value = "200,1000,3000",
-        value_name = "N,…",
-        value_delimiter = ','
-    )]
+    #[arg(long, default_value = "200,1000,3000", value_name = "N,…", value_delimiter = ',')]
     rates: Vec<u32>,
     /// The duration in seconds of each latency measurement, and of the throughput measurement in `aged`
     #[arg(long, default_value_t = 60, value_name = "N")]
@@ -113,10 +108,10 @@ enum Part {
 impl Args {
     /// The server setups to measure: this build, followed by the `--against` build if there is one.
     fn builds(&self) -> Vec<Setup> {
-        let other = self.against.clone().map(|binary| Setup {
-            binary: Some(binary),
-            ..self.cluster.setup()
-        });
+        let other = self
+            .against
+            .clone()
+            .map(|binary| Setup { binary: Some(binary), ..self.cluster.setup() });
         [self.cluster.setup()].into_iter().chain(other).collect()
     }
 
@@ -189,9 +184,7 @@ impl Page {
             format!("{text}, {}", if is_met { "met" } else { "**missed**" })
         });
         let [ours, theirs, ratio] = [ours, theirs, ratio].map(|n| n.map(shown).unwrap_or_default());
-        self.line(&format!(
-            "| {what} | {ours} | {theirs} | {ratio} | {target} |"
-        ))
+        self.line(&format!("| {what} | {ours} | {theirs} | {ratio} | {target} |"))
     }
 }
 
@@ -243,11 +236,7 @@ pub async fn run(args: &Args) -> Result<bool> {
     page.line("| Measurement | This build | Other build | Ratio | Target |")?;
     page.line("| --- | --- | --- | --- | --- |")?;
     let all = <Part as clap::ValueEnum>::value_variants();
-    for part in if args.only.is_empty() {
-        all
-    } else {
-        &args.only
-    } {
+    for part in if args.only.is_empty() { all } else { &args.only } {
         // The variants up to `Memory` are measured for each cluster size.
         let is_sized = *part <= Part::Memory;
         let sizes = if is_sized { &args.nodes[..] } else { &[1] };

@@ -75,12 +75,7 @@ pub async fn together(
         created == args.timers as u64,
         "only {created} timers are waiting; allow more time before they are due"
     );
-    say(format_args!(
-        "{} timers made in {} ({})",
-        args.timers,
-        shown(begun.elapsed()),
-        load()?
-    ))?;
+    say(format_args!("{} timers made in {} ({})", args.timers, shown(begun.elapsed()), load()?))?;
     ensure!(
         begun.elapsed() + WARM + CALM < left,
         "creating the timers took too long; allow more time before they are due"
@@ -107,22 +102,13 @@ pub async fn run(args: &Args) -> Result<bool> {
     let (when, left) = after(args.making)?;
     let begun = Instant::now();
     start_all(&client, "t.later", 0..args.timers, Some(&when)).await?;
-    ensure!(
-        begun.elapsed() < left,
-        "making them took too long: give --making"
-    );
+    ensure!(begun.elapsed() < left, "making them took too long: give --making");
     server.kill()?;
-    server
-        .faults()
-        .context("the clock can be set")?
-        .clock(micros(DOWN))?;
+    server.faults().context("the clock can be set")?.clock(micros(DOWN))?;
     let down = Instant::now();
     server.again().await?;
     let client = server.client()?;
-    say(format_args!(
-        "an hour later, ready after {}",
-        shown(down.elapsed())
-    ))?;
+    say(format_args!("an hour later, ready after {}", shown(down.elapsed())))?;
     let ticks = ticking(client.clone(), args.rate, "tock");
     let overdue = fired(&client, &ticks, Instant::now(), burst.calm).await?;
     good &= overdue.report("overdue after an hour of downtime")?;
@@ -141,11 +127,7 @@ async fn fired(
         ensure!(from.elapsed() < WITHIN, "some timers have not fired");
         tokio::time::sleep(Duration::from_millis(100)).await;
     }
-    Ok(Burst {
-        took: from.elapsed(),
-        latency: times(ticks, from, Instant::now()),
-        calm,
-    })
+    Ok(Burst { took: from.elapsed(), latency: times(ticks, from, Instant::now()), calm })
 }
 
 /// The measurements taken while many timers fired together.

@@ -70,23 +70,11 @@ mod tests {
             ("twice, the same", |f| f.got.push(f.got[0].clone()), 0),
             // The timeline says that the webhook was delivered, but the receiver never got it.
             ("never arrived", |f| f.got.clear(), 1),
-            (
-                "never settled",
-                |f| drop_event(f, |w| matches!(w, What::Settled(_))),
-                1,
-            ),
+            ("never settled", |f| drop_event(f, |w| matches!(w, What::Settled(_))), 1),
             // The receiver got a webhook for which the timeline has no action.
-            (
-                "never owed",
-                |f| drop_event(f, |w| matches!(w, What::Action(_))),
-                1,
-            ),
+            ("never owed", |f| drop_event(f, |w| matches!(w, What::Action(_))), 1),
             ("before it was decided", |f| f.got[0].at = 1, 1),
-            (
-                "with another body",
-                |f| f.got[0].body = serde_json::json!(7),
-                1,
-            ),
+            ("with another body", |f| f.got[0].body = serde_json::json!(7), 1),
             ("of nobody", |f| f.got[0].key = "else-1.1.0".into(), 2),
         ];
         for (what, change, wanted) in cases {

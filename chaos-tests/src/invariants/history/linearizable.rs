@@ -105,13 +105,7 @@ mod tests {
             begun,
             ended,
             // In these fixtures, the log index equals the event count.
-            saw: Ok((
-                ExecutionRead {
-                    run: u32::from(events > 0),
-                    events,
-                },
-                events,
-            )),
+            saw: Ok((ExecutionRead { run: u32::from(events > 0), events }, events)),
         }
     }
 
@@ -125,25 +119,13 @@ mod tests {
     fn detects_violations_of_real_time_order() {
         let two = || vec![sent("a", 0, Some(10)), sent("b", 20, Some(30))];
         for (what, looks, wanted) in [
-            (
-                "one after the other",
-                vec![read(1, 11, 15), read(2, 31, 40)],
-                0,
-            ),
-            (
-                "beside a signal it may show it or not",
-                vec![read(1, 21, 40), read(2, 21, 29)],
-                0,
-            ),
+            ("one after the other", vec![read(1, 11, 15), read(2, 31, 40)], 0),
+            ("beside a signal it may show it or not", vec![read(1, 21, 40), read(2, 21, 29)], 0),
             // Both the read's result and its log position are violations.
             ("a read that misses a signal", vec![read(1, 31, 40)], 2),
             ("a read that found no one", vec![read(0, 31, 40)], 1),
             ("a read from the future", vec![read(2, 11, 15)], 1),
-            (
-                "two reads backwards",
-                vec![read(2, 21, 24), read(1, 25, 28)],
-                2,
-            ),
+            ("two reads backwards", vec![read(2, 21, 24), read(1, 25, 28)], 2),
         ] {
             let found = found(two(), looks);
             assert_eq!(found.len(), wanted, "{what}: {found:?}");

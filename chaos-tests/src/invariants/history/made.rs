@@ -41,10 +41,7 @@ fn receipt(id: &str) -> Receipt {
         source: SOURCE.into(),
         customer: None,
         decision: format!("decision of {id}"),
-        position: Some(sojourn_client::Position {
-            shard: 0,
-            index: if id == "a" { 1 } else { 2 },
-        }),
+        position: Some(sojourn_client::Position { shard: 0, index: if id == "a" { 1 } else { 2 } }),
         at: jiff::Timestamp::UNIX_EPOCH,
         occurred: jiff::Timestamp::UNIX_EPOCH,
         no_match: false,
@@ -63,11 +60,7 @@ fn receipt(id: &str) -> Receipt {
 }
 
 pub fn history(attempts: Vec<Attempt>) -> History {
-    History {
-        customers: vec![Identifier::new("id", "Zoë")],
-        attempts,
-        looks: Vec::new(),
-    }
+    History { customers: vec![Identifier::new("id", "Zoë")], attempts, looks: Vec::new() }
 }
 
 fn record(place: usize, cause: cause::Cause, what: What) -> TimelineEntry {
@@ -79,10 +72,7 @@ fn record(place: usize, cause: cause::Cause, what: What) -> TimelineEntry {
             cause::Cause::Signal(signal) => format!("decision of {}", signal.id),
             _ => format!("decision {index}"),
         },
-        cause: Some(Cause {
-            identity: false,
-            cause: Some(cause),
-        }),
+        cause: Some(Cause { identity: false, cause: Some(cause) }),
         parts: vec![ExecutionEvents {
             execution: EXECUTION.into(),
             journey: "j".into(),
@@ -92,29 +82,19 @@ fn record(place: usize, cause: cause::Cause, what: What) -> TimelineEntry {
                 what: Some(what),
                 ..Event::default()
             }],
-            fate: Some(Fate {
-                fate: Some(fate::Fate::Recorded(fate::Recorded {})),
-            }),
+            fate: Some(Fate { fate: Some(fate::Fate::Recorded(fate::Recorded {})) }),
         }],
         ..TimelineEntry::default()
     }
 }
 
 fn signal(place: usize, id: &str, what: What) -> TimelineEntry {
-    let signal = Signal {
-        id: id.into(),
-        source: SOURCE.into(),
-        ..Signal::default()
-    };
+    let signal = Signal { id: id.into(), source: SOURCE.into(), ..Signal::default() };
     record(place, cause::Cause::Signal(signal), what)
 }
 
 fn of(entries: Vec<TimelineEntry>) -> Finals {
-    Finals {
-        timelines: BTreeMap::from([(0, entries)]),
-        read_at: 100_000_000,
-        ..Finals::default()
-    }
+    Finals { timelines: BTreeMap::from([(0, entries)]), read_at: 100_000_000, ..Finals::default() }
 }
 
 /// A timeline with these signals.
@@ -126,19 +106,9 @@ pub fn finals(ids: &[&str]) -> Finals {
 
 /// A timeline with a webhook that was delivered and settled.
 pub fn with_effect() -> Finals {
-    let owed = Action {
-        kind: "webhook".into(),
-        body: b"{}".to_vec().into(),
-        ..Action::default()
-    };
-    let done = ActionOutcome {
-        outcome: Some(action_outcome::Outcome::Done(String::new())),
-    };
-    let settled = Settled {
-        action: 0,
-        attempt: 1,
-        outcome: Some(done),
-    };
+    let owed = Action { kind: "webhook".into(), body: b"{}".to_vec().into(), ..Action::default() };
+    let done = ActionOutcome { outcome: Some(action_outcome::Outcome::Done(String::new())) };
+    let settled = Settled { action: 0, attempt: 1, outcome: Some(done) };
     let mut finals = of(vec![
         signal(0, "a", What::Action(owed)),
         record(1, cause::Cause::Action(0), What::Settled(settled)),
@@ -157,25 +127,12 @@ pub fn with_effect() -> Finals {
 
 /// A timer that was armed and fired in time.
 pub fn with_timer() -> Finals {
-    let timer = Timer {
-        visit: 1,
-        place: "p".into(),
-        due: DUE,
-        ..Timer::default()
-    };
-    let fired = TimerRef {
-        visit: 1,
-        place: "p".into(),
-        round: 0,
-    };
+    let timer = Timer { visit: 1, place: "p".into(), due: DUE, ..Timer::default() };
+    let fired = TimerRef { visit: 1, place: "p".into(), round: 0 };
     let armed = TimerArmed { timer: Some(timer) };
     let mut finals = of(vec![
         signal(0, "a", What::TimerArmed(armed)),
-        record(
-            1,
-            cause::Cause::Timer(fired.clone()),
-            What::TimerFired(fired),
-        ),
+        record(1, cause::Cause::Timer(fired.clone()), What::TimerFired(fired)),
     ]);
     change_event(&mut finals, |event| {
         if matches!(event.what, Some(What::TimerFired(_))) {
@@ -187,9 +144,7 @@ pub fn with_timer() -> Finals {
 
 pub fn change_event(finals: &mut Finals, change: impl Fn(&mut Event)) {
     let entries = finals.timelines.values_mut().flatten();
-    let events = entries
-        .flat_map(|e| &mut e.parts)
-        .flat_map(|p| &mut p.events);
+    let events = entries.flat_map(|e| &mut e.parts).flat_map(|p| &mut p.events);
     events.for_each(change);
 }
 

@@ -109,12 +109,7 @@ mod tests {
             // This violates both real-time order and the client's order.
             ("in the wrong order", two(), vec!["b", "a"], 2),
             ("handed over together", together(), vec!["a", "b"], 0),
-            (
-                "together, in the wrong order",
-                together(),
-                vec!["b", "a"],
-                1,
-            ),
+            ("together, in the wrong order", together(), vec!["b", "a"], 1),
             (
                 "one that is unknown comes later",
                 vec![sent("a", 0, None), sent("b", 20, Some(30))],

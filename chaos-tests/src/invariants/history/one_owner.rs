@@ -23,9 +23,7 @@ pub fn check(samples: &[Sample], calm: u64) -> Vec<String> {
     let mut broken = Vec::new();
     let mut of: BTreeMap<(usize, u32), Vec<&Sample>> = BTreeMap::new();
     for sample in samples {
-        of.entry((sample.place, sample.process))
-            .or_default()
-            .push(sample);
+        of.entry((sample.place, sample.process)).or_default().push(sample);
     }
     for ((place, process), samples) in of {
         if let Some(two) = samples.iter().find(|s| s.conflicts > 0) {
@@ -55,31 +53,14 @@ mod tests {
 
     #[test]
     fn detects_two_owners_and_ignored_decisions_after_recovery() {
-        let sample = |process, at, conflicts, ignored| Sample {
-            place: 0,
-            process,
-            at,
-            conflicts,
-            ignored,
-        };
+        let sample =
+            |process, at, conflicts, ignored| Sample { place: 0, process, at, conflicts, ignored };
         for (what, samples, wanted) in [
             ("nothing", vec![sample(1, 5, 0, 0), sample(1, 15, 0, 0)], 0),
-            (
-                "faults",
-                vec![sample(1, 5, 0, 3), sample(1, 15, 0, 3), sample(2, 15, 0, 0)],
-                0,
-            ),
+            ("faults", vec![sample(1, 5, 0, 3), sample(1, 15, 0, 3), sample(2, 15, 0, 0)], 0),
             ("two owners", vec![sample(1, 5, 1, 0)], 1),
-            (
-                "in calm times",
-                vec![sample(1, 5, 0, 3), sample(1, 15, 0, 4)],
-                1,
-            ),
-            (
-                "by a new process",
-                vec![sample(1, 5, 0, 3), sample(2, 15, 0, 1)],
-                1,
-            ),
+            ("in calm times", vec![sample(1, 5, 0, 3), sample(1, 15, 0, 4)], 1),
+            ("by a new process", vec![sample(1, 5, 0, 3), sample(2, 15, 0, 1)], 1),
         ] {
             let found = check(&samples, 10);
             assert_eq!(found.len(), wanted, "{what}: {found:?}");

@@ -6,20 +6,15 @@ use crate::invariants::receipts::true_of;
 use sojourn_client::Receipt;
 
 fn bare(receipt: &Receipt) -> Receipt {
-    Receipt {
-        duplicate: false,
-        ..receipt.clone()
-    }
+    Receipt { duplicate: false, ..receipt.clone() }
 }
 
 pub fn check(history: &History, finals: &Finals) -> Vec<String> {
     let mut broken = Vec::new();
     for ((customer, id), attempts) in history.by_signal() {
         let name = history.name(customer);
-        let mut given: Vec<_> = attempts
-            .iter()
-            .filter_map(|a| Some((a, a.answer.recorded()?)))
-            .collect();
+        let mut given: Vec<_> =
+            attempts.iter().filter_map(|a| Some((a, a.answer.recorded()?))).collect();
         given.sort_by_key(|(a, _)| a.ended);
         let Some((first, answer)) = given.first() else {
             continue;

@@ -21,12 +21,8 @@ pub fn check(history: &History, finals: &Finals) -> Vec<String> {
 
 /// The number of timers that fired.
 pub fn fired(finals: &Finals) -> usize {
-    let all = finals
-        .timelines
-        .values()
-        .flat_map(|entries| events(entries));
-    all.filter(|(_, _, what)| matches!(what, What::TimerFired(_)))
-        .count()
+    let all = finals.timelines.values().flat_map(|entries| events(entries));
+    all.filter(|(_, _, what)| matches!(what, What::TimerFired(_))).count()
 }
 
 #[cfg(test)]
@@ -39,16 +35,8 @@ mod tests {
         type Change = fn(&mut Finals);
         let cases: [(&str, Change, usize); 5] = [
             ("in time", |_| (), 0),
-            (
-                "lost",
-                |f| drop_event(f, |w| matches!(w, What::TimerFired(_))),
-                1,
-            ),
-            (
-                "never armed",
-                |f| drop_event(f, |w| matches!(w, What::TimerArmed(_))),
-                1,
-            ),
+            ("lost", |f| drop_event(f, |w| matches!(w, What::TimerFired(_))), 1),
+            ("never armed", |f| drop_event(f, |w| matches!(w, What::TimerArmed(_))), 1),
             (
                 "early",
                 |f| {

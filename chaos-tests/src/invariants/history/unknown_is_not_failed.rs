@@ -16,10 +16,7 @@ pub fn check(history: &History, finals: &Finals) -> Vec<String> {
                 history.name(*customer)
             ));
         }
-        if let Some(taken) = attempts
-            .iter()
-            .find(|a| a.wrong && a.answer.recorded().is_some())
-        {
+        if let Some(taken) = attempts.iter().find(|a| a.wrong && a.answer.recorded().is_some()) {
             broken.push(format!(
                 "unknown is not failed: signal {id} of {} is not valid and got a receipt: {:?}",
                 history.name(*customer),
@@ -58,12 +55,7 @@ mod tests {
             ("refused and there", vec![refused("a")], vec!["a"], 1),
             ("unknown and there", vec![sent("a", 0, None)], vec!["a"], 0),
             ("unknown and not there", vec![sent("a", 0, None)], vec![], 0),
-            (
-                "refused, then taken",
-                vec![refused("a"), sent("a", 20, Some(30))],
-                vec!["a"],
-                0,
-            ),
+            ("refused, then taken", vec![refused("a"), sent("a", 20, Some(30))], vec!["a"], 0),
             ("out of nowhere", vec![], vec!["a"], 1),
         ] {
             let found = check(&history(attempts), &finals(&records));

@@ -6,10 +6,7 @@ use crate::history::{Answer, History};
 /// Reports the calls that failed although they started after the cluster had recovered, at `calm`.
 pub fn check(history: &History, calm: u64) -> Vec<String> {
     let mut broken = Vec::new();
-    let sent = history
-        .attempts
-        .iter()
-        .filter(|a| a.begun >= calm && !a.wrong);
+    let sent = history.attempts.iter().filter(|a| a.begun >= calm && !a.wrong);
     let mut count = 0;
     for attempt in sent {
         count += 1;

@@ -244,16 +244,13 @@ fn notices<'a>(
     timeline: &'a [Entry],
     name: &'a str,
 ) -> impl Iterator<Item = (usize, &'a Raised, bool)> {
-    timeline
-        .iter()
-        .enumerate()
-        .filter_map(move |(index, entry)| {
-            let Entry::Raised(notice) = entry else {
-                return None;
-            };
-            let (_, joined) = notice_of(&notice.kind).filter(|(audience, _)| *audience == name)?;
-            Some((index, notice, joined))
-        })
+    timeline.iter().enumerate().filter_map(move |(index, entry)| {
+        let Entry::Raised(notice) = entry else {
+            return None;
+        };
+        let (_, joined) = notice_of(&notice.kind).filter(|(audience, _)| *audience == name)?;
+        Some((index, notice, joined))
+    })
 }
 
 fn alternation(timeline: &[Entry], definition: &Definition) -> Option<String> {
@@ -342,11 +339,9 @@ fn dates(timeline: &[Entry], end: &RangeInclusive<Time>) -> Option<String> {
     let (mut armed, mut has_fired) = (None, false);
     for entry in timeline {
         match entry {
-            Entry::Sent(Sent {
-                renews: Some(renews),
-                at,
-                ..
-            }) => armed = Some(*renews).filter(|renews| renews > at),
+            Entry::Sent(Sent { renews: Some(renews), at, .. }) => {
+                armed = Some(*renews).filter(|renews| renews > at)
+            }
             Entry::Raised(Raised { id, kind, at, .. }) if notice_of(kind).is_none() => {
                 if armed.is_none_or(|due| due > *at) {
                     return Some(format!("{id} fired at {at}, but the date was {armed:?}"));
@@ -407,11 +402,7 @@ mod tests {
     }
 
     fn login(at: i64) -> Entry {
-        Entry::Sent(Sent {
-            kind: "app.login".to_owned(),
-            at: second(at),
-            ..Sent::default()
-        })
+        Entry::Sent(Sent { kind: "app.login".to_owned(), at: second(at), ..Sent::default() })
     }
 
     fn notice(since: i64, at: i64) -> Entry {
@@ -436,21 +427,11 @@ mod tests {
             next: None,
             cause: Cause::Live,
         }];
-        customer.audiences = Record {
-            entries,
-            ..Record::default()
-        }
-        .into();
+        customer.audiences = Record { entries, ..Record::default() }.into();
         let timelines = vec![timeline.to_vec()];
         let observed = Observed {
             audiences: vec![(DORMANT, DORMANT.conditions[0])],
-            people: vec![
-                Person {
-                    customer,
-                    timelines
-                };
-                people
-            ],
+            people: vec![Person { customer, timelines }; people],
             counts: BTreeMap::from([(key, counted)]),
             end: second(20)..=second(20),
         };
@@ -466,10 +447,7 @@ mod tests {
         for (timeline, expected) in [
             (vec![login(0), notice(5, 7), login(18)], "membership of"),
             (vec![login(0)], "but the notices say false"),
-            (
-                vec![login(0), notice(5, 7), notice(5, 8)],
-                "processed twice",
-            ),
+            (vec![login(0), notice(5, 7), notice(5, 8)], "processed twice"),
             (vec![login(0), notice(5, 7), notice(6, 8)], "follows"),
             (vec![login(0), login(6), notice(5, 7)], "was not true"),
             (vec![login(0), notice(5, 6)], "before it had settled"),

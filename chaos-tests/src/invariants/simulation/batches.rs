@@ -29,9 +29,7 @@ pub fn check(observed: &Observed, history: &History) -> Vec<String> {
     counts(observed, &mut broken);
     changes(observed, history, &mut broken);
     let number = observed.batch.number;
-    let named = broken
-        .into_iter()
-        .map(|what| format!("batch {number}: {what}"));
+    let named = broken.into_iter().map(|what| format!("batch {number}: {what}"));
     named.collect()
 }
 
@@ -68,9 +66,7 @@ fn listing(observed: &Observed, history: &History, broken: &mut Vec<String>) {
         && !matches!(operation(&observed.batch), Some(Operation::Migrate(_)));
     for id in observed.active.difference(&ended) {
         if selects_all && !listed.contains(id) {
-            broken.push(format!(
-                "execution {id} matched throughout, but is not listed"
-            ));
+            broken.push(format!("execution {id} matched throughout, but is not listed"));
         }
     }
 }
@@ -80,12 +76,7 @@ fn counts(Observed { batch, results, .. }: &Observed, broken: &mut Vec<String>) 
     let count = |outcome| results.iter().filter(|r| r.1 == outcome).count() as u64;
     let found = [Done, Skipped, Refused, Cancelled].map(count);
     let counts = batch.counts.unwrap_or_default();
-    let reported = [
-        counts.done,
-        counts.skipped,
-        counts.refused,
-        counts.cancelled,
-    ];
+    let reported = [counts.done, counts.skipped, counts.refused, counts.cancelled];
     let total = batch.total();
     if found != reported || found.iter().sum::<u64>() != total || results.len() as u64 != total {
         broken.push(format!(
@@ -118,26 +109,16 @@ fn changes(observed: &Observed, history: &History, broken: &mut Vec<String>) {
         let record = observed.records.get(decision.catalog as usize);
         let state = record.and_then(Option::as_ref).map(CatalogBatch::state);
         if state != Some(BatchState::Running) && !matches!(operation, Some(Operation::Migrate(_))) {
-            broken.push(format!(
-                "decision {} was made while it was {state:?}",
-                decision.id
-            ));
+            broken.push(format!("decision {} was made while it was {state:?}", decision.id));
         }
     }
     for (id, times) in changed.iter().filter(|(_, times)| **times > 1) {
         broken.push(format!("execution {id} was changed {times} times"));
     }
-    let done = observed
-        .results
-        .iter()
-        .filter(|r| r.1 == BatchOutcome::Done);
+    let done = observed.results.iter().filter(|r| r.1 == BatchOutcome::Done);
     let done: BTreeSet<ExecutionId> = done.map(|(id, _)| *id).collect();
     if done.len() != own.len() {
-        broken.push(format!(
-            "{} are done, but it made {} decisions",
-            done.len(),
-            own.len()
-        ));
+        broken.push(format!("{} are done, but it made {} decisions", done.len(), own.len()));
     }
     // Signal batches are exempt: a signal goes to the customer, so it may also change executions that were not selected.
     if !matches!(operation, Some(Operation::Signal(_))) && !changed.keys().eq(&done) {

@@ -65,9 +65,7 @@ pub fn check(calls: &[Call], finals: &Finals) -> Vec<String> {
             }
         }
         let first = lines.iter().position(|line| {
-            line.events
-                .iter()
-                .any(|e| matches!(e.what, ObservedEvent::Started { .. }))
+            line.events.iter().any(|e| matches!(e.what, ObservedEvent::Started { .. }))
         });
         for (n, line) in lines.iter().enumerate() {
             let times = line.input.and_then(|signal| signals.get(&signal));
@@ -85,9 +83,7 @@ pub fn check(calls: &[Call], finals: &Finals) -> Vec<String> {
                 placed.push(input);
             }
         }
-        let wrong = in_wrong_order(placed)
-            .into_iter()
-            .chain(in_wrong_order(without));
+        let wrong = in_wrong_order(placed).into_iter().chain(in_wrong_order(without));
         for (first, later) in wrong {
             broken.push(format!(
                 "customers seen: customer {who} of {group}: {} began at {} µs, after {} had ended at {} µs, and comes before it",
@@ -107,19 +103,12 @@ mod tests {
     use crate::simulation::shards::books::Line;
 
     fn receipt(decision: &str, index: u64) -> Answer {
-        Answer::Receipt {
-            decision: decision.to_owned(),
-            index,
-            again: false,
-        }
+        Answer::Receipt { decision: decision.to_owned(), index, again: false }
     }
 
     fn begins(line: Line) -> Line {
         let begun = event(1, 1, ObservedEvent::Started { version: 1 });
-        Line {
-            events: vec![begun],
-            ..line
-        }
+        Line { events: vec![begun], ..line }
     }
 
     #[test]
@@ -148,16 +137,8 @@ mod tests {
             ("what was", look_call(20, 30, Some("a")), 0),
             ("no customer, before", look_call(5, 30, None), 0),
             ("no customer, after", look_call(20, 30, None), 1),
-            (
-                "not found, after",
-                signal_call(9, 20, Some((30, Answer::NoCustomer))),
-                1,
-            ),
-            (
-                "not found, beside",
-                signal_call(9, 5, Some((30, Answer::NoCustomer))),
-                0,
-            ),
+            ("not found, after", signal_call(9, 20, Some((30, Answer::NoCustomer))), 1),
+            ("not found, beside", signal_call(9, 5, Some((30, Answer::NoCustomer))), 0),
             ("what is not there", look_call(20, 30, Some("z")), 1),
         ] {
             let found = check(&[acknowledged(), call], &there);

@@ -22,10 +22,7 @@ fn fates(customer: &Customer) -> (BTreeMap<ActionId, Fate>, Vec<String>) {
             match &event.what {
                 ObservedEvent::Owed(action) => {
                     let owed = line.applied;
-                    let fate = Fate {
-                        owed,
-                        settled: None,
-                    };
+                    let fate = Fate { owed, settled: None };
                     fates.insert(*action, fate);
                 }
                 ObservedEvent::Settled(action, done) => match fates.get_mut(action) {
@@ -55,9 +52,7 @@ pub fn check(sent: &[Sent], finals: &Finals) -> Vec<String> {
             let (fates, wrong) = fates(customer);
             broken.extend(wrong.into_iter().map(|what| format!("{whose} {what}")));
             for (action, fate) in fates {
-                let sent = by_action
-                    .remove(&(*group, *who, action))
-                    .unwrap_or_default();
+                let sent = by_action.remove(&(*group, *who, action)).unwrap_or_default();
                 if let Some(early) = sent.iter().find(|s| s.at < fate.owed) {
                     broken.push(format!(
                         "{whose} {action:?} was sent at {} µs and committed at {} µs",
@@ -65,9 +60,7 @@ pub fn check(sent: &[Sent], finals: &Finals) -> Vec<String> {
                     ));
                 }
                 if sent.windows(2).any(|two| two[0].body != two[1].body) {
-                    broken.push(format!(
-                        "{whose} {action:?} was not sent with the same bytes"
-                    ));
+                    broken.push(format!("{whose} {action:?} was not sent with the same bytes"));
                 }
                 match fate.settled {
                     Some((at, true)) if !sent.iter().any(|s| s.taken && s.at <= at) => {
@@ -133,14 +126,7 @@ mod tests {
     }
 
     fn sent(at: u64, taken: bool, body: u64) -> Sent {
-        Sent {
-            group: GROUP,
-            customer: 0,
-            action: ACTION,
-            at,
-            taken,
-            body,
-        }
+        Sent { group: GROUP, customer: 0, action: ACTION, at, taken, body }
     }
 
     #[test]
@@ -155,31 +141,11 @@ mod tests {
                 vec![sent(20, true, 7), sent(25, true, 7)],
                 0,
             ),
-            (
-                "before it was committed",
-                vec![owed()],
-                vec![sent(9, true, 7)],
-                1,
-            ),
+            ("before it was committed", vec![owed()], vec![sent(9, true, 7)], 1),
             ("never sent", vec![owed(), done()], vec![], 1),
-            (
-                "never taken",
-                vec![owed(), done()],
-                vec![sent(20, false, 7)],
-                1,
-            ),
-            (
-                "other bytes",
-                vec![owed()],
-                vec![sent(20, true, 7), sent(21, true, 8)],
-                1,
-            ),
-            (
-                "settled twice",
-                vec![owed(), done(), done()],
-                vec![sent(20, true, 7)],
-                1,
-            ),
+            ("never taken", vec![owed(), done()], vec![sent(20, false, 7)], 1),
+            ("other bytes", vec![owed()], vec![sent(20, true, 7), sent(21, true, 8)], 1),
+            ("settled twice", vec![owed(), done(), done()], vec![sent(20, true, 7)], 1),
             (
                 "given up",
                 vec![owed(), at(30, ObservedEvent::Settled(ACTION, false))],
@@ -195,11 +161,7 @@ mod tests {
 
     #[test]
     fn detects_actions_that_stay_pending() {
-        let bounds = |end| Bounds {
-            end: (end, 0),
-            calm: 100,
-            skew: 0,
-        };
+        let bounds = |end| Bounds { end: (end, 0), calm: 100, skew: 0 };
         let there = finals([at(10, ObservedEvent::Owed(ACTION))]);
         assert!(forgotten(&there, &bounds(1_000)).is_empty());
         assert_eq!(forgotten(&there, &bounds(20_000_000)).len(), 1);

@@ -112,19 +112,13 @@ mod tests {
 
     fn of(events: &[ObservedEvent]) -> Finals {
         let mut line = line(1, "a", None);
-        line.events = (1..)
-            .zip(events)
-            .map(|(number, what)| event(1, number, what.clone()))
-            .collect();
+        line.events =
+            (1..).zip(events).map(|(number, what)| event(1, number, what.clone())).collect();
         finals([line])
     }
 
     fn moved(by_hand: bool) -> ObservedEvent {
-        ObservedEvent::Moved {
-            run: 1,
-            visit: 2,
-            by_hand,
-        }
+        ObservedEvent::Moved { run: 1, visit: 2, by_hand }
     }
 
     #[test]
@@ -142,11 +136,7 @@ mod tests {
             ("taken twice", vec![Held, Waits, Resumed, Taken, Taken], 1),
             ("held twice", vec![Held, Held], 1),
             ("let go of, not held", vec![Resumed], 1),
-            (
-                "ended while it was held",
-                vec![Held, Waits, ObservedEvent::Ended { run: 1 }],
-                0,
-            ),
+            ("ended while it was held", vec![Held, Waits, ObservedEvent::Ended { run: 1 }], 0),
         ] {
             let found = check(&of(&events));
             assert_eq!(found.len(), broken, "{what}: {found:?}");
@@ -156,11 +146,7 @@ mod tests {
     #[test]
     fn detects_signals_that_stay_queued_after_a_resume() {
         use ObservedEvent::{Held, Resumed, Taken, Waits};
-        let bounds = Bounds {
-            end: (20_000_000, 20_000_000),
-            calm: 0,
-            skew: 0,
-        };
+        let bounds = Bounds { end: (20_000_000, 20_000_000), calm: 0, skew: 0 };
         for (events, found) in [
             (vec![Held, Waits], 0),
             (vec![Held, Waits, Resumed], 1),

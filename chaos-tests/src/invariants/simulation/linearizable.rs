@@ -35,10 +35,7 @@ pub(super) fn in_wrong_order(mut placed: Vec<Placed>) -> Vec<(Rc<Placed>, Rc<Pla
         {
             wrong.push((first.clone(), later.clone()));
         }
-        if first_end
-            .as_ref()
-            .is_none_or(|first| later.ended < first.ended)
-        {
+        if first_end.as_ref().is_none_or(|first| later.ended < first.ended) {
             first_end = Some(later);
         }
     }
@@ -49,17 +46,11 @@ pub fn check(calls: &[Call], finals: &Finals) -> Vec<String> {
     let mut broken = Vec::new();
     let mut lists: BTreeMap<(GroupId, u64), Vec<&Call>> = BTreeMap::new();
     for call in calls {
-        lists
-            .entry((call.group, call.request.list()))
-            .or_default()
-            .push(call);
+        lists.entry((call.group, call.request.list())).or_default().push(call);
     }
     for ((group, list), calls) in lists {
         let empty = Vec::new();
-        let ids = finals
-            .get(&group)
-            .and_then(|lists| lists.get(&list))
-            .unwrap_or(&empty);
+        let ids = finals.get(&group).and_then(|lists| lists.get(&list)).unwrap_or(&empty);
         let places = places(ids);
         let mut placed = Vec::new();
         for call in calls {
@@ -118,21 +109,11 @@ mod tests {
     const GROUP: GroupId = GroupId(1);
 
     fn call(request: Request, begun: u64, answer: Option<(u64, Answer)>) -> Call {
-        Call {
-            group: GROUP,
-            node: 1,
-            request,
-            begun,
-            answer,
-        }
+        Call { group: GROUP, node: 1, request, begun, answer }
     }
 
     fn append(id: u64, begun: u64, ended: Option<u64>) -> Call {
-        let position = Position {
-            term: 1,
-            node: 1,
-            index: id,
-        };
+        let position = Position { term: 1, node: 1, index: id };
         let answer = ended.map(|at| (at, Answer::Appended(position)));
         call(Request::Append { list: 0, id }, begun, answer)
     }
@@ -148,38 +129,14 @@ mod tests {
         for (what, calls, broken) in [
             (
                 "one after the other",
-                vec![
-                    append(1, 0, Some(10)),
-                    read(&[1], 20, 30),
-                    append(2, 40, Some(50)),
-                ],
+                vec![append(1, 0, Some(10)), read(&[1], 20, 30), append(2, 40, Some(50))],
                 0,
             ),
-            (
-                "a read that misses an append",
-                vec![append(1, 0, Some(10)), read(&[], 20, 30)],
-                1,
-            ),
-            (
-                "a read beside an append",
-                vec![append(1, 0, Some(10)), read(&[], 5, 30)],
-                0,
-            ),
-            (
-                "a read from the future",
-                vec![read(&[1], 0, 10), append(1, 20, Some(30))],
-                1,
-            ),
-            (
-                "an unknown append that came later",
-                vec![append(1, 0, None), read(&[], 20, 30)],
-                0,
-            ),
-            (
-                "two reads backwards",
-                vec![read(&[1, 2], 0, 10), read(&[1], 20, 30)],
-                1,
-            ),
+            ("a read that misses an append", vec![append(1, 0, Some(10)), read(&[], 20, 30)], 1),
+            ("a read beside an append", vec![append(1, 0, Some(10)), read(&[], 5, 30)], 0),
+            ("a read from the future", vec![read(&[1], 0, 10), append(1, 20, Some(30))], 1),
+            ("an unknown append that came later", vec![append(1, 0, None), read(&[], 20, 30)], 0),
+            ("two reads backwards", vec![read(&[1, 2], 0, 10), read(&[1], 20, 30)], 1),
             (
                 "two appends in the wrong order",
                 vec![append(2, 0, Some(10)), append(1, 20, Some(30))],

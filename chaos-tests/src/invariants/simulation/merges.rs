@@ -70,10 +70,7 @@ pub fn check(
         }
     }
     for key in history.records.iter().map(|record| &record.customer.key) {
-        if !history
-            .customer_of(key)
-            .is_some_and(|end| end.customer.owns(key))
-        {
+        if !history.customer_of(key).is_some_and(|end| end.customer.owns(key)) {
             broken.push(format!("{key} does not lead to a customer who owns it"));
         }
     }
@@ -92,10 +89,7 @@ fn signals(
         if let Cause::Signal(signal) = &decision.cause
             && signal.source != sojourn_engine::batch::selection::SOURCE
         {
-            decided
-                .entry(&signal.id)
-                .or_default()
-                .push(&decision.customer);
+            decided.entry(&signal.id).or_default().push(&decision.customer);
         }
     }
     for (id, at) in &decided {
@@ -103,22 +97,13 @@ fn signals(
             broken.push(format!("signal {id} was decided more than once, at {at:?}"));
         }
     }
-    for Acknowledged {
-        id,
-        strongest,
-        opts_out,
-    } in acknowledged
-    {
+    for Acknowledged { id, strongest, opts_out } in acknowledged {
         if !decided.contains_key(id.as_str()) {
-            broken.push(format!(
-                "signal {id} was acknowledged but is in no timeline"
-            ));
+            broken.push(format!("signal {id} was acknowledged but is in no timeline"));
         }
         let customer = history.customer_of(strongest).map(|end| &*end.customer);
         if *opts_out && customer.and_then(consent::unsubscribed_at).is_none() {
-            broken.push(format!(
-                "the opt-out of {strongest} in signal {id} was lost"
-            ));
+            broken.push(format!("the opt-out of {strongest} in signal {id} was lost"));
         }
     }
 }
@@ -134,14 +119,8 @@ fn executions(history: &History, broken: &mut Vec<String>) {
     let mut in_stages = 0;
     for (id, mut events) in timelines {
         events.sort_by_key(|event| event.number);
-        if !events
-            .iter()
-            .map(|event| event.number)
-            .eq(0..events.len() as u64)
-        {
-            broken.push(format!(
-                "execution {id} lacks events, or was decided in two places"
-            ));
+        if !events.iter().map(|event| event.number).eq(0..events.len() as u64) {
+            broken.push(format!("execution {id} lacks events, or was decided in two places"));
         }
         if !events.is_sorted_by_key(|event| event.at) {
             broken.push(format!("the time of execution {id} went backwards"));
@@ -156,30 +135,17 @@ fn executions(history: &History, broken: &mut Vec<String>) {
         let began = |r: &CustomerState| customer_hash(&r.workspace, &r.customer.key) == id.customer;
         let found = history.follow(began, |record| record.linking.moved_to(id));
         if homes > 1 || (ended.is_none() && found.filter(is_home).is_none()) {
-            broken.push(format!(
-                "execution {id} has {homes} homes, or its ID does not lead to it"
-            ));
+            broken.push(format!("execution {id} has {homes} homes, or its ID does not lead to it"));
         }
     }
-    let stages = history
-        .counters
-        .0
-        .values()
-        .flat_map(|journey| journey.stages.values());
+    let stages = history.counters.0.values().flat_map(|journey| journey.stages.values());
     let counted: u64 = stages.map(|stage| stage.here).sum();
     if counted != in_stages {
-        broken.push(format!(
-            "{in_stages} executions are in stages, but {counted} are counted"
-        ));
+        broken.push(format!("{in_stages} executions are in stages, but {counted} are counted"));
     }
     for record in &history.records {
         let active = record.executions.iter().filter(|e| !e.is_ended()).count();
-        let listed = record
-            .customer
-            .runs
-            .iter()
-            .filter(|run| run.is_active())
-            .count();
+        let listed = record.customer.runs.iter().filter(|run| run.is_active()).count();
         if active > 1 || active != listed {
             let key = &record.customer.key;
             broken.push(format!(

@@ -79,8 +79,7 @@ mod tests {
         let armed = |due| {
             let mut line = made(1, 2, 2);
             let timer = (1, 1, "stage/open/transition/1".to_owned(), 1);
-            line.events
-                .push(event(1, 2, ObservedEvent::Armed(timer, due)));
+            line.events.push(event(1, 2, ObservedEvent::Armed(timer, due)));
             line
         };
         let own = due_after(2, "stage/open/transition/1").unwrap_or(0);

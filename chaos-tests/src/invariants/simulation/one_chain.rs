@@ -55,10 +55,8 @@ mod tests {
     fn a_gap_in_the_numbers_is_found() {
         for (number, broken) in [(3, 0), (2, 1), (4, 1)] {
             let mut first = line(1, "a", None);
-            first.events = vec![
-                event(1, 1, ObservedEvent::Other),
-                event(1, 2, ObservedEvent::Other),
-            ];
+            first.events =
+                vec![event(1, 1, ObservedEvent::Other), event(1, 2, ObservedEvent::Other)];
             let mut second = line(2, "b", Some("a"));
             second.events = vec![event(1, number, ObservedEvent::Other)];
             let found = check(&finals([first, second]));

@@ -27,10 +27,7 @@ pub fn line(index: u64, decision: &str, previous: Option<&str>) -> Line {
 }
 
 pub fn of_signal(line: Line, signal: u64) -> Line {
-    Line {
-        input: Some(signal),
-        ..line
-    }
+    Line { input: Some(signal), ..line }
 }
 
 pub fn event(run: u32, number: u64, what: ObservedEvent) -> Event {
@@ -38,15 +35,7 @@ pub fn event(run: u32, number: u64, what: ObservedEvent) -> Event {
 }
 
 fn call(request: Request, begun: u64, answer: Option<(u64, Answer)>) -> Call {
-    Call {
-        group: GROUP,
-        node: 1,
-        customer: 0,
-        request,
-        by_hand: false,
-        begun,
-        answer,
-    }
+    Call { group: GROUP, node: 1, customer: 0, request, by_hand: false, begun, answer }
 }
 
 pub fn signal_call(id: u64, begun: u64, answer: Option<(u64, Answer)>) -> Call {

@@ -133,35 +133,19 @@ mod tests {
     }
 
     fn moved(run: u32) -> ObservedEvent {
-        ObservedEvent::Moved {
-            run,
-            visit: 2,
-            by_hand: false,
-        }
+        ObservedEvent::Moved { run, visit: 2, by_hand: false }
     }
 
     fn bounds(end: u64) -> Bounds {
-        Bounds {
-            end: (end, EPOCH + end.cast_signed()),
-            calm: 0,
-            skew: 0,
-        }
+        Bounds { end: (end, EPOCH + end.cast_signed()), calm: 0, skew: 0 }
     }
 
     #[test]
     fn detects_early_repeated_and_unarmed_timers() {
         let armed = || at(0, 1, ObservedEvent::Armed(timer(1), EPOCH + 100));
         for (what, lines, broken) in [
-            (
-                "in time",
-                vec![armed(), at(100, 2, ObservedEvent::Fired(timer(1)))],
-                0,
-            ),
-            (
-                "early",
-                vec![armed(), at(99, 2, ObservedEvent::Fired(timer(1)))],
-                1,
-            ),
+            ("in time", vec![armed(), at(100, 2, ObservedEvent::Fired(timer(1)))], 0),
+            ("early", vec![armed(), at(99, 2, ObservedEvent::Fired(timer(1)))], 1),
             (
                 "twice",
                 vec![
@@ -171,11 +155,7 @@ mod tests {
                 ],
                 1,
             ),
-            (
-                "another",
-                vec![armed(), at(100, 2, ObservedEvent::Fired(timer(2)))],
-                1,
-            ),
+            ("another", vec![armed(), at(100, 2, ObservedEvent::Fired(timer(2)))], 1),
         ] {
             let found = check(&finals(lines), &bounds(200));
             assert_eq!(found.len(), broken, "{what}: {found:?}");

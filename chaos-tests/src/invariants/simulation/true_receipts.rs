@@ -28,14 +28,7 @@ pub fn check(calls: &[Call], finals: &Finals) -> Vec<String> {
             call.customer, call.group, call.node
         );
         match &call.answer {
-            Some((
-                at,
-                Answer::Receipt {
-                    decision,
-                    index,
-                    again,
-                },
-            )) => {
+            Some((at, Answer::Receipt { decision, index, again })) => {
                 refused.insert(known, false);
                 match decided.get(&known) {
                     Some(there) if *there == (*index, decision.as_str()) => {}
@@ -72,26 +65,16 @@ mod tests {
     use crate::invariants::simulation::testing::{finals, line, of_signal, signal_call};
 
     fn receipt(decision: &str, index: u64, again: bool) -> Answer {
-        Answer::Receipt {
-            decision: decision.to_owned(),
-            index,
-            again,
-        }
+        Answer::Receipt { decision: decision.to_owned(), index, again }
     }
 
     #[test]
     fn detects_inaccurate_receipts() {
-        let there = finals([
-            of_signal(line(1, "a", None), 7),
-            of_signal(line(2, "b", Some("a")), 8),
-        ]);
+        let there =
+            finals([of_signal(line(1, "a", None), 7), of_signal(line(2, "b", Some("a")), 8)]);
         for (what, answers, broken) in [
             ("the truth", vec![(7, receipt("a", 1, false))], 0),
-            (
-                "the truth, again",
-                vec![(7, receipt("a", 1, false)), (7, receipt("a", 1, true))],
-                0,
-            ),
+            ("the truth, again", vec![(7, receipt("a", 1, false)), (7, receipt("a", 1, true))], 0),
             ("another decision", vec![(7, receipt("b", 1, false))], 1),
             ("another entry", vec![(7, receipt("a", 2, false))], 1),
             ("what is lost", vec![(9, receipt("z", 3, false))], 1),
@@ -101,17 +84,9 @@ mod tests {
                 1,
             ),
             ("refused, and done", vec![(8, Answer::Refused)], 1),
-            (
-                "refused once, unknown once",
-                vec![(8, Answer::Refused), (8, Answer::Unknown)],
-                0,
-            ),
+            ("refused once, unknown once", vec![(8, Answer::Refused), (8, Answer::Unknown)], 0),
             ("refused, and not done", vec![(9, Answer::Refused)], 0),
-            (
-                "unknown",
-                vec![(7, Answer::Unknown), (9, Answer::Unknown)],
-                0,
-            ),
+            ("unknown", vec![(7, Answer::Unknown), (9, Answer::Unknown)], 0),
         ] {
             let calls: Vec<Call> = answers
                 .into_iter()

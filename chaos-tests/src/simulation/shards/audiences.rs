@@ -104,10 +104,7 @@ stages: [{ stage: done, end: done }]
 ";
 
 fn settings() -> Settings {
-    Settings {
-        names: NAMES.map(str::to_owned).into(),
-        ..Settings::default()
-    }
+    Settings { names: NAMES.map(str::to_owned).into(), ..Settings::default() }
 }
 
 fn text(definition: &Definition, condition: Condition) -> String {
@@ -140,11 +137,7 @@ pub fn set_up(state: &mut CatalogState) {
         }));
     }
     for (name, text) in journeys {
-        let version = stored::CatalogVersion {
-            version: 1,
-            text,
-            ..Default::default()
-        };
+        let version = stored::CatalogVersion { version: 1, text, ..Default::default() };
         let journey = stored::CatalogJourney {
             workspace: WORKSPACE.to_owned(),
             journey: name.to_owned(),
@@ -159,10 +152,7 @@ pub fn set_up(state: &mut CatalogState) {
     }
     let identity = stored::CatalogIdentity {
         workspace: WORKSPACE.to_owned(),
-        settings: Some(v1::IdentitySettings {
-            names: settings().names,
-            ..Default::default()
-        }),
+        settings: Some(v1::IdentitySettings { names: settings().names, ..Default::default() }),
         ..Default::default()
     };
     state.identities.insert(WORKSPACE.to_owned(), identity);
@@ -189,10 +179,7 @@ pub struct Clients {
 }
 
 fn identifier(kind: usize, customer: u64) -> Identifier {
-    Identifier {
-        name: NAMES[kind].to_owned(),
-        value: customer.to_string(),
-    }
+    Identifier { name: NAMES[kind].to_owned(), value: customer.to_string() }
 }
 
 impl Clients {
@@ -261,9 +248,8 @@ impl Simulation {
     pub(in crate::simulation) fn audiences_step(&mut self) {
         let (now, rate) = (self.now, self.plan.audiences * 1_000);
         let is_on = rate > 0 && now < self.plan.fault_phase * 1_000;
-        let Some(Common {
-            catalog, exchange, ..
-        }) = self.common.as_ref().filter(|_| is_on).cloned()
+        let Some(Common { catalog, exchange, .. }) =
+            self.common.as_ref().filter(|_| is_on).cloned()
         else {
             return;
         };
@@ -296,10 +282,7 @@ impl Simulation {
 }
 
 async fn merge(exchange: Arc<Exchange>, (from, into): (u64, u64), number: u64) {
-    let by = By {
-        actor: "operator".to_owned(),
-        reason: "simulation".to_owned(),
-    };
+    let by = By { actor: "operator".to_owned(), reason: "simulation".to_owned() };
     let (from, into, id) = (identifier(0, from), identifier(0, into), number.to_string());
     let mut router = Router::new(&*exchange, WORKSPACE, Instant::now() + DEADLINE);
     // The result can be ignored, because the checker reads it from history.

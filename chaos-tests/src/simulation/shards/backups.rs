@@ -33,10 +33,9 @@ impl Simulation {
     pub(crate) fn back_up(&mut self) {
         let group = GroupId(1 + self.dice.below(self.plan.shards));
         let pause = Duration::from_millis(self.dice.below(1_000));
-        let (Some(node), Some(shard)) = (
-            self.owner(group).and_then(|id| self.nodes.get(&id)),
-            self.owned_shard(group),
-        ) else {
+        let (Some(node), Some(shard)) =
+            (self.owner(group).and_then(|id| self.nodes.get(&id)), self.owned_shard(group))
+        else {
             return;
         };
         let (backups, record) = (self.backups.clone(), self.record.clone());
@@ -50,18 +49,12 @@ impl Simulation {
 
 /// A backup may fail during faults, but one that completes must restore correctly.
 async fn back_up(shard: &Shard, backups: &Mutex<Backups>, pause: Duration) -> Result<(), String> {
-    let mut segments = backups
-        .lock()
-        .history
-        .get(&shard.group.id())
-        .cloned()
-        .unwrap_or_default();
+    let mut segments = backups.lock().history.get(&shard.group.id()).cloned().unwrap_or_default();
     let before = segments.last().cloned().unwrap_or_default();
     let marked =
         export::mark_shard(shard, before.up_to, Instant::now() + Duration::from_secs(2)).await;
-    let Some((mark, mut pages)) = marked
-        .ok()
-        .filter(|(mark, _)| mark.history_up_to >= before.up_to)
+    let Some((mark, mut pages)) =
+        marked.ok().filter(|(mark, _)| mark.history_up_to >= before.up_to)
     else {
         return Ok(());
     };
@@ -72,12 +65,7 @@ async fn back_up(shard: &Shard, backups: &Mutex<Backups>, pause: Duration) -> Re
         let Ok(page) = pages.next_page() else {
             return Ok(());
         };
-        if page.history {
-            &mut history
-        } else {
-            &mut state
-        }
-        .push(page.data.clone());
+        if page.history { &mut history } else { &mut state }.push(page.data.clone());
         if page.last {
             break page;
         }
@@ -85,11 +73,7 @@ async fn back_up(shard: &Shard, backups: &Mutex<Backups>, pause: Duration) -> Re
     if last.continues != before.newest {
         return Err("its history does not continue that of the one before".to_owned());
     }
-    segments.push(Segment {
-        up_to: mark.history_up_to,
-        newest: last.newest,
-        pages: history,
-    });
+    segments.push(Segment { up_to: mark.history_up_to, newest: last.newest, pages: history });
     restore(shard.number, &segments, &state, &mark.hash)?;
     let mut backups = backups.lock();
     backups.history.insert(shard.group.id(), segments);
@@ -111,8 +95,8 @@ fn restore(shard: u16, segments: &[Segment], state: &[Bytes], hash: &str) -> Res
     machine.rebuild()?;
     match hash_text(machine.hash()) {
         of_history if of_history == hash && of_state == hash => Ok(()),
-        of_history => Err(format!(
-            "its state has hash {of_state}, its history {of_history}, the mark {hash}"
-        )),
+        of_history => {
+            Err(format!("its state has hash {of_state}, its history {of_history}, the mark {hash}"))
+        }
     }
 }

@@ -194,11 +194,7 @@ impl Simulation {
             for bucket in slots.filter_map(|(_, slot)| slot.open().ok().flatten()) {
                 let records = bucket.iter().filter(|record| record.workspace == WORKSPACE);
                 let executions = records.flat_map(|record| &record.executions);
-                active.extend(
-                    executions
-                        .filter(|e| !e.is_ended())
-                        .map(|e| e.id(WORKSPACE)),
-                );
+                active.extend(executions.filter(|e| !e.is_ended()).map(|e| e.id(WORKSPACE)));
             }
         }
         active
@@ -220,26 +216,12 @@ impl Simulation {
         };
         let (state, mut broken) = (common.catalog.state(), Vec::new());
         for batch in state.batches.all() {
-            let at = |position| {
-                Some(
-                    common
-                        .catalog
-                        .view(position)?
-                        .batches
-                        .get(batch.number)?
-                        .clone(),
-                )
-            };
+            let at =
+                |position| Some(common.catalog.view(position)?.batches.get(batch.number)?.clone());
             let records: Vec<Option<CatalogBatch>> = (0..=state.position).map(at).collect();
             let mut results = Vec::new();
             for shard in self.owned_shards().iter().filter(|_| batch.total.is_some()) {
-                let list = shard
-                    .context
-                    .state
-                    .lock()
-                    .batches
-                    .get(batch.number)
-                    .cloned();
+                let list = shard.context.state.lock().batches.get(batch.number).cloned();
                 let list = list.unwrap_or_default();
                 let entries = list.entries(0).enumerate();
                 results
@@ -250,11 +232,7 @@ impl Simulation {
             let observed = Observed {
                 batch: batch.clone(),
                 records,
-                active: self
-                    .batching
-                    .active
-                    .remove(&batch.number)
-                    .unwrap_or_default(),
+                active: self.batching.active.remove(&batch.number).unwrap_or_default(),
                 results,
             };
             broken.extend(invariants::check(&observed, history));

@@ -208,21 +208,13 @@ impl Books {
     /// Whether a call has returned.
     pub fn is_over(&self, call: usize) -> bool {
         let inner = self.inner.lock();
-        inner
-            .calls
-            .get(call)
-            .is_none_or(|call| call.answer.is_some())
+        inner.calls.get(call).is_none_or(|call| call.answer.is_some())
     }
 
     /// Registers a signal or command with a new ID.
     pub fn new_input(&self, group: GroupId, customer: u64, operation: Option<Operation>) -> Known {
         let mut inner = self.inner.lock();
-        let known = Known {
-            id: inner.inputs.len() as u64,
-            group,
-            customer,
-            operation,
-        };
+        let known = Known { id: inner.inputs.len() as u64, group, customer, operation };
         inner.inputs.push(known);
         known
     }
@@ -270,9 +262,7 @@ impl Books {
         let mut hash = from;
         let mut add = |n: u64| hash = xxh3_64_with_seed(&n.to_le_bytes(), hash);
         for call in &inner.calls {
-            [call.begun, call.group.0, call.node, call.customer]
-                .into_iter()
-                .for_each(&mut add);
+            [call.begun, call.group.0, call.node, call.customer].into_iter().for_each(&mut add);
             if let Some((at, answer)) = &call.answer {
                 add(*at);
                 match answer {
@@ -288,9 +278,7 @@ impl Books {
             }
         }
         for sent in &inner.sent {
-            [sent.at, sent.customer, sent.action.1, sent.body]
-                .into_iter()
-                .for_each(&mut add);
+            [sent.at, sent.customer, sent.action.1, sent.body].into_iter().for_each(&mut add);
         }
         for ((group, index), at) in &inner.applied {
             [group.0, *index, *at].into_iter().for_each(&mut add);

@@ -29,13 +29,8 @@ fn input(known: Known) -> Option<Input> {
     let what = match operation {
         Operation::Hold => CommandKind::Hold,
         Operation::Resume => CommandKind::Resume,
-        Operation::Stop => CommandKind::Stop {
-            outcome: Some("stopped".to_owned()),
-        },
-        Operation::Override(to) => CommandKind::Override {
-            to: to.to_owned(),
-            run_actions: false,
-        },
+        Operation::Stop => CommandKind::Stop { outcome: Some("stopped".to_owned()) },
+        Operation::Override(to) => CommandKind::Override { to: to.to_owned(), run_actions: false },
     };
     Some(Input::Command {
         execution: ExecutionKey {
@@ -63,10 +58,7 @@ fn signal(group: GroupId, customer: u64, id: u64) -> v1::Signal {
         id: id.to_string(),
         source: SOURCE.to_owned(),
         r#type: kind.to_owned(),
-        identifiers: vec![v1::Identifier {
-            name: key.name,
-            value: key.value,
-        }],
+        identifiers: vec![v1::Identifier { name: key.name, value: key.value }],
         data: format!("{{\"n\": {}}}", id % 11).into(),
         ..v1::Signal::default()
     }
@@ -137,11 +129,7 @@ impl Simulation {
         };
         let goes_on = |operation| matches!(operation, None | Some(Operation::Resume));
         let known = known.filter(|k| !calm || (k.customer % 2 == 0 && goes_on(k.operation)));
-        let resumed = if calm {
-            self.resumed(books.as_ref(), all)
-        } else {
-            None
-        };
+        let resumed = if calm { self.resumed(books.as_ref(), all) } else { None };
         let known = resumed.or(known);
         let group = known.map_or(group, |known| known.group);
         let node = match known {
@@ -205,10 +193,7 @@ async fn send(shard: &Shard, known: Known, input: Input) -> Answer {
     if shard.history_full() {
         return Answer::Refused;
     }
-    if let Err(undelivered) = shard
-        .customers
-        .submit(who, Arc::new(input), Responder::once(tx))
-    {
+    if let Err(undelivered) = shard.customers.submit(who, Arc::new(input), Responder::once(tx)) {
         undelivered.responder.withdraw();
         return Answer::Refused;
     }

@@ -76,17 +76,13 @@ pub fn due_after(version: u32, place: &str) -> Option<i64> {
 
 fn text(version: u32) -> String {
     let (open, called) = AFTER[version as usize - 1];
-    TEXT.replace("OPEN", &format!("{open}s"))
-        .replace("CALLED", &format!("{called}s"))
+    TEXT.replace("OPEN", &format!("{open}s")).replace("CALLED", &format!("{called}s"))
 }
 
 /// Publishes the versions up to `newest` in both workspaces.
 pub fn publish(state: &mut CatalogState, newest: u32) {
-    let version = |version| stored::CatalogVersion {
-        version,
-        text: text(version),
-        ..Default::default()
-    };
+    let version =
+        |version| stored::CatalogVersion { version, text: text(version), ..Default::default() };
     let journey = |workspace: &str| {
         let journey = stored::CatalogJourney {
             workspace: workspace.to_owned(),
@@ -113,10 +109,7 @@ pub fn publish(state: &mut CatalogState, newest: u32) {
 
 /// Checks that the journey compiles.
 pub fn check() -> Result<()> {
-    let mut state = CatalogState {
-        corrected: Some(Default::default()),
-        ..CatalogState::default()
-    };
+    let mut state = CatalogState { corrected: Some(Default::default()), ..CatalogState::default() };
     publish(&mut state, 1);
     let view = View::build(&state, &View::default());
     let compiled = view

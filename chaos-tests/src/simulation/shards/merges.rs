@@ -135,9 +135,7 @@ impl Simulation {
             }
         }
         for request in exchange.take_due(self.now) {
-            let stray = request
-                .is_stray
-                .then(|| 1 + self.linking.dice.below(self.plan.nodes));
+            let stray = request.is_stray.then(|| 1 + self.linking.dice.below(self.plan.nodes));
             let node = stray.or_else(|| self.owner(request.group));
             let node = node.and_then(|id| self.nodes.get(&id));
             let replica = node.and_then(|node| node.replica(request.group));
@@ -158,23 +156,13 @@ impl Simulation {
         let family = (self.now / NEW_FAMILY).saturating_sub(clients.dice.below(2));
         clients.commands += 1;
         let id = clients.commands.to_string();
-        let (one, other) = (
-            clients.any_identifier(family),
-            clients.any_identifier(family),
-        );
-        let by = By {
-            actor: "operator".to_owned(),
-            reason: "simulation".to_owned(),
-        };
+        let (one, other) = (clients.any_identifier(family), clients.any_identifier(family));
+        let by = By { actor: "operator".to_owned(), reason: "simulation".to_owned() };
         match clients.dice.below(30) {
             0 => node.spawn(back_up(exchange, self.plan.shards, self.record.clone())),
             1..=3 => node.spawn(async move {
                 let mut router = Router::new(&*exchange, WORKSPACE, Instant::now() + DEADLINE);
-                if router
-                    .merge(&settings(), (&one, &other), by, &id)
-                    .await
-                    .is_ok()
-                {
+                if router.merge(&settings(), (&one, &other), by, &id).await.is_ok() {
                     exchange.count("merged manually");
                 }
             }),
@@ -185,10 +173,7 @@ impl Simulation {
                 }
             }),
             _ => {
-                let records = Crashing {
-                    exchange,
-                    node: node.id,
-                };
+                let records = Crashing { exchange, node: node.id };
                 node.spawn(send(records, clients.signal(family).1));
             }
         }
@@ -196,11 +181,7 @@ impl Simulation {
 
     fn linked_history(&self) -> Result<History, String> {
         let mut history = History::default();
-        for shard in self
-            .groups
-            .iter()
-            .filter_map(|group| self.owned_shard(*group))
-        {
+        for shard in self.groups.iter().filter_map(|group| self.owned_shard(*group)) {
             read_history(&shard, &mut history).map_err(|error| error.to_string())?;
         }
         Ok(history)
@@ -208,10 +189,7 @@ impl Simulation {
 
     /// The merges and unlinks that have not finished.
     pub(super) fn unfinished_merges(&self) -> Vec<String> {
-        let shards = self
-            .groups
-            .iter()
-            .filter_map(|group| self.owned_shard(*group));
+        let shards = self.groups.iter().filter_map(|group| self.owned_shard(*group));
         let records = shards.flat_map(|shard| audit::linked_records(&*shard).unwrap_or_default());
         let unfinished = records.filter(|record| record.linking.owes());
         unfinished
@@ -311,12 +289,7 @@ fn read_history(shard: &Shard, history: &mut History) -> Result<(), ReadError> {
             }
         }
     }
-    let counters = shard
-        .context
-        .state
-        .lock()
-        .counters
-        .of_journey(WORKSPACE, "");
+    let counters = shard.context.state.lock().counters.of_journey(WORKSPACE, "");
     history.counters.merge(&counters);
     Ok(())
 }

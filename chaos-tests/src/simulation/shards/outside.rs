@@ -84,9 +84,7 @@ impl ActionRunner for Endpoint {
             }
             tokio::time::sleep(micros(back)).await;
             if taken && (calm || kind > 2) {
-                return AttemptResult::Done {
-                    detail: "200".to_owned(),
-                };
+                return AttemptResult::Done { detail: "200".to_owned() };
             }
             let later = Span(i64::try_from(draw >> 24 & 0xf_ffff).unwrap_or(0));
             AttemptResult::Retry {

@@ -102,9 +102,7 @@ impl NodeShards {
         now: Arc<dyn Fn() -> u64 + Send + Sync>,
     ) -> Result<NodeShards> {
         let store = Store::in_memory(memory).context("history does not open")?;
-        let root = Supervisor::start()
-            .await
-            .context("the root of the actors does not start")?;
+        let root = Supervisor::start().await.context("the root of the actors does not start")?;
         let simulated_time = now.clone();
         let may_own = clocks.confirmed();
         let clock = Clock::Given(Arc::new(move || clocks.time(simulated_time())));
@@ -142,15 +140,8 @@ impl NodeShards {
 
     /// Creates a shard's state machine.
     pub fn machine(&self, group: GroupId, record: &Arc<Record>, node: NodeId) -> Arc<Watched> {
-        let keep = Keep {
-            ended: None,
-            window: WINDOW,
-            bytes: u64::MAX,
-        };
-        let env = ShardEnv {
-            clock: self.clock.clone(),
-            executor: self.executor.clone(),
-        };
+        let keep = Keep { ended: None, window: WINDOW, bytes: u64::MAX };
+        let env = ShardEnv { clock: self.clock.clone(), executor: self.executor.clone() };
         let number = group.shard().map_or(0, |shard| shard.0);
         Arc::new(Watched {
             inner: Arc::new(ShardMachine::new(number, self.store.clone(), keep, env)),
@@ -185,11 +176,7 @@ impl NodeShards {
             supervisor: self.root.clone(),
             // Even-numbered nodes keep only two customers active per shard. They passivate constantly, which exercises reloading
             // customers and reusing actors during faults.
-            awake: if machine.interceptor.node.is_multiple_of(2) {
-                2
-            } else {
-                1_000
-            },
+            awake: if machine.interceptor.node.is_multiple_of(2) { 2 } else { 1_000 },
             may_own: self.may_own.clone(),
             level: ClusterLevel::fixed(NEWEST_LEVEL),
             deadline: self.common.deadline,
@@ -204,9 +191,7 @@ impl NodeShards {
         let Some(shard) = group.shard() else {
             return Ok(());
         };
-        self.store
-            .forget_shard(shard.0)
-            .map_err(|error| error.to_string())
+        self.store.forget_shard(shard.0).map_err(|error| error.to_string())
     }
 }
 
@@ -217,10 +202,7 @@ pub struct RunningShard {
 }
 
 pub fn key_of(group: GroupId, customer: u64) -> CustomerKey {
-    let key = Identifier {
-        name: "id".to_owned(),
-        value: format!("g{}-{customer}", group.0),
-    };
+    let key = Identifier { name: "id".to_owned(), value: format!("g{}-{customer}", group.0) };
     CustomerKey::new(WORKSPACE, key)
 }
 
@@ -293,11 +275,9 @@ fn events_of(part: &DecisionPart) -> impl Iterator<Item = Event> + '_ {
             EventKind::TimerArmed(t) => {
                 ObservedEvent::Armed((run, t.visit, t.place.clone(), t.round), t.due.0)
             }
-            EventKind::TimerFired {
-                visit,
-                place,
-                round,
-            } => ObservedEvent::Fired((run, *visit, place.clone(), *round)),
+            EventKind::TimerFired { visit, place, round } => {
+                ObservedEvent::Fired((run, *visit, place.clone(), *round))
+            }
             EventKind::Started { version, .. } => ObservedEvent::Started { version: *version },
             EventKind::Moved { visit, cause, .. } => ObservedEvent::Moved {
                 run,
@@ -316,9 +296,7 @@ fn events_of(part: &DecisionPart) -> impl Iterator<Item = Event> + '_ {
             EventKind::Fact { .. } | EventKind::Unmatched { .. } => ObservedEvent::Heard,
             EventKind::Ended { .. } => ObservedEvent::Ended { run },
             EventKind::Action(_) => ObservedEvent::Owed((run, event.number)),
-            EventKind::Settled {
-                action, outcome, ..
-            } => {
+            EventKind::Settled { action, outcome, .. } => {
                 let done = matches!(outcome, sojourn_journey::event::ActionOutcome::Done { .. });
                 ObservedEvent::Settled((run, *action), done)
             }

@@ -32,10 +32,7 @@ async fn read(client: &Client, mut request: ListAuditRequest) -> Result<Vec<Audi
 
 /// The rows whose operation contains this text, newest first.
 async fn rows(client: &Client, workspace: &str, operation: &str) -> Result<Vec<AuditRow>> {
-    let filter = AuditFilter {
-        operation: operation.to_owned(),
-        ..Default::default()
-    };
+    let filter = AuditFilter { operation: operation.to_owned(), ..Default::default() };
     let request = ListAuditRequest {
         workspace: workspace.to_owned(),
         filter: Some(filter),
@@ -68,8 +65,7 @@ async fn operated(client: &Client) -> Result<Vec<AuditRow>> {
 async fn export_verifies(server: &Server) -> Result<String> {
     let file = server.scratch().join("audit.jsonl").display().to_string();
     let cli = server.commands();
-    cli.ends(0, &["audit", "export", "--all", "-o", &file])
-        .await?;
+    cli.ends(0, &["audit", "export", "--all", "-o", &file]).await?;
     let report = cli.json(&["audit", "verify", "--online", &file]).await?;
     let chains = report["chains"].as_array().context("no chains")?;
     ensure!(chains.iter().all(|chain| chain["first"] == 1), "{report}");
@@ -102,9 +98,7 @@ async fn audit_rows_survive_a_kill_a_restore_and_a_move_to_a_new_node() -> Resul
     let (mut copy, _) = restored(&place, Setup::default()).await?;
     has_hashes_of(&copy, &made).await?;
     ensure!(operated(&copy.client()?).await? == before);
-    copy.commands()
-        .ends(0, &["cluster", "begin-restored"])
-        .await?;
+    copy.commands().ends(0, &["cluster", "begin-restored"]).await?;
     // The audit hash chains must also continue after the state has been rebuilt from history.
     copy.kill()?;
     std::fs::remove_dir_all(copy.data().join("checkpoints"))?;
@@ -120,12 +114,7 @@ async fn audit_rows_survive_a_kill_a_restore_and_a_move_to_a_new_node() -> Resul
     cluster.remove(0).await?;
     cluster.gone(0).await?;
     ensure!(operated(&cluster.node(1).client()?).await? == before);
-    for operation in [
-        "Backups.Finish",
-        "Setup.BeginRestored",
-        "System.AddNode",
-        "Cluster.Apply",
-    ] {
+    for operation in ["Backups.Finish", "Setup.BeginRestored", "System.AddNode", "Cluster.Apply"] {
         let found = rows(&cluster.node(1).client()?, "*", operation).await?;
         ensure!(!found.is_empty(), "no row for {operation}");
     }
@@ -152,21 +141,13 @@ async fn an_audit_export_with_a_changed_or_removed_row_fails_verification() -> R
     operate(&client, "customer", 3).await?;
     let file = export_verifies(&server).await?;
     let lines_of = |file: &str| -> Result<Vec<String>> {
-        Ok(std::fs::read_to_string(file)?
-            .lines()
-            .map(str::to_owned)
-            .collect())
+        Ok(std::fs::read_to_string(file)?.lines().map(str::to_owned).collect())
     };
-    let view = |lines: &[String]| {
-        lines
-            .iter()
-            .position(|l| l.contains("\"customer1\""))
-            .context("no row")
-    };
+    let view =
+        |lines: &[String]| lines.iter().position(|l| l.contains("\"customer1\"")).context("no row");
     let verify = async |lines: Vec<String>, code: i32, flags: &[&str]| -> Result<String> {
         std::fs::write(&file, lines.join("\n") + "\n")?;
-        cli.ends(code, &[&["audit", "verify", file.as_str()], flags].concat())
-            .await
+        cli.ends(code, &[&["audit", "verify", file.as_str()], flags].concat()).await
     };
     let lines = lines_of(&file)?;
     let at = view(&lines)?;
@@ -197,10 +178,7 @@ async fn an_audit_export_with_a_changed_or_removed_row_fails_verification() -> R
     let shortened = without(own.clone(), view(&own)?);
     says(&verify(own, 0, &["--online"]).await?, "matches the cluster")?;
     says(&verify(shortened.clone(), 1, &[]).await?, "were exported")?;
-    says(
-        &verify(resealed(shortened), 1, &["--online"]).await?,
-        "not in the file",
-    )?;
+    says(&verify(resealed(shortened), 1, &["--online"]).await?, "not in the file")?;
 
     for row in operated(&client).await? {
         until("the row is logged", WHOLE, async || {
@@ -217,19 +195,12 @@ async fn audit_pages_and_watches_return_each_row_once_and_in_order() -> Result<(
     let client = server.client()?;
     publish(&client, JOURNEY).await?;
     operate(&client, "early", 9).await?;
-    let filter = Some(AuditFilter {
-        operation: "executions".to_owned(),
-        ..Default::default()
-    });
+    let filter = Some(AuditFilter { operation: "executions".to_owned(), ..Default::default() });
     let newest_first = rows(&client, "", "executions").await?;
     ensure!(newest_first.len() == 9 && newest_first.is_sorted_by_key(|row| -row.at));
     for (limit, oldest_first) in [(1, false), (2, true), (4, false)] {
-        let request = ListAuditRequest {
-            filter: filter.clone(),
-            limit,
-            oldest_first,
-            ..Default::default()
-        };
+        let request =
+            ListAuditRequest { filter: filter.clone(), limit, oldest_first, ..Default::default() };
         let mut paged = read(&client, request).await?;
         if oldest_first {
             paged.reverse();
@@ -242,10 +213,7 @@ async fn audit_pages_and_watches_return_each_row_once_and_in_order() -> Result<(
     ensure!(of_one[0]["hash"] == newest_first[5].hash, "{of_one}");
 
     // A watch that is interrupted after every response misses nothing.
-    let mut request = WatchAuditRequest {
-        filter,
-        ..Default::default()
-    };
+    let mut request = WatchAuditRequest { filter, ..Default::default() };
     let mut watched = Vec::new();
     for round in 0..2 {
         let mut watch = Box::pin(client.watch_audit(request.clone()).await?);
@@ -260,10 +228,7 @@ async fn audit_pages_and_watches_return_each_row_once_and_in_order() -> Result<(
     }
     watched.reverse();
     let all = rows(&client, "", "executions").await?;
-    ensure!(
-        watched.len() >= 2 && all[..4].ends_with(&watched),
-        "{watched:#?}"
-    );
+    ensure!(watched.len() >= 2 && all[..4].ends_with(&watched), "{watched:#?}");
     Ok(())
 }
 
@@ -274,10 +239,7 @@ async fn a_grant_in_one_workspace_shows_only_its_audit_rows_including_refusals_a
     guarded.workspace("acme").await?;
     let admin = guarded.token("acme", "admin").await?;
     let viewer = guarded.token("acme", "viewer").await?;
-    let (root, acme) = (
-        guarded.admin()?,
-        guarded.client(&admin)?.with_workspace("acme"),
-    );
+    let (root, acme) = (guarded.admin()?, guarded.client(&admin)?.with_workspace("acme"));
     for client in [&root, &acme] {
         publish(client, JOURNEY).await?;
         operate(client, client.workspace(), 1).await?;
@@ -299,12 +261,9 @@ async fn a_grant_in_one_workspace_shows_only_its_audit_rows_including_refusals_a
     let own = rows(&acme, "", "").await?;
     ensure!(own.iter().all(|row| row.workspace == "acme"), "{own:#?}");
     let find = |operation: &str, outcome: &str| {
-        let mut matching = own
-            .iter()
-            .filter(|row| row.operation == operation && row.outcome == outcome);
-        matching
-            .next_back()
-            .with_context(|| format!("no {operation} {outcome} in {own:#?}"))
+        let mut matching =
+            own.iter().filter(|row| row.operation == operation && row.outcome == outcome);
+        matching.next_back().with_context(|| format!("no {operation} {outcome} in {own:#?}"))
     };
     let (hold, read) = (find("Executions.Hold", "ok")?, find("Customers.Get", "ok")?);
     ensure!(
@@ -312,10 +271,7 @@ async fn a_grant_in_one_workspace_shows_only_its_audit_rows_including_refusals_a
             && hold.via == "token"
             && admin.starts_with(&hold.credential)
     );
-    ensure!(
-        hold.address.starts_with("127.") && hold.customer.len() == 32,
-        "{hold:?}"
-    );
+    ensure!(hold.address.starts_with("127.") && hold.customer.len() == 32, "{hold:?}");
     ensure!(
         read.actor.starts_with("viewer") && read.count == 3 && read.customer == hold.customer,
         "{read:?}"
@@ -332,20 +288,10 @@ async fn a_grant_in_one_workspace_shows_only_its_audit_rows_including_refusals_a
     run(&viewer, 1, "view list").await?;
     guarded.cluster.stop(0).await?;
     guarded.cluster.again(0).await?;
-    let refused = [
-        "audit",
-        "list",
-        "--all",
-        "--outcome",
-        "unauthenticated",
-        "--json",
-    ];
+    let refused = ["audit", "list", "--all", "--outcome", "unauthenticated", "--json"];
     let refused = guarded::ends(&guarded.cluster.commands(), &guarded.root, 0, &refused).await?;
     let refused: Vec<Value> = serde_json::from_str(&refused)?;
-    ensure!(
-        refused.iter().any(|row| row["credential"] == id),
-        "{refused:#?}"
-    );
+    ensure!(refused.iter().any(|row| row["credential"] == id), "{refused:#?}");
     let all = rows(&root, "*", "").await?;
     ensure!(all.iter().any(|row| row.operation == "Access.Enable"));
     for workspace in ["", "default", "acme"] {
@@ -365,10 +311,7 @@ async fn the_actor_filter_never_picks_another_workspaces_account() -> Result<()>
         shop.put_view("mine", "/paths", 0, "").await?;
     }
     let by_actor = async |workspace: &str, actor: &str| {
-        let filter = AuditFilter {
-            actor: actor.to_owned(),
-            ..Default::default()
-        };
+        let filter = AuditFilter { actor: actor.to_owned(), ..Default::default() };
         let request = ListAuditRequest {
             workspace: workspace.to_owned(),
             filter: Some(filter),
@@ -377,10 +320,7 @@ async fn the_actor_filter_never_picks_another_workspaces_account() -> Result<()>
         read(&root, request).await
     };
     let found = by_actor("globex", "Shop").await?;
-    ensure!(
-        found.len() == 1 && found[0].operation == "Views.Put",
-        "{found:#?}"
-    );
+    ensure!(found.len() == 1 && found[0].operation == "Views.Put", "{found:#?}");
     ensure!(!by_actor("globex", "root").await?.is_empty());
     says(
         &format!("{:?}", by_actor("default", "shop").await),

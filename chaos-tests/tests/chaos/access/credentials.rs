@@ -112,10 +112,7 @@ async fn commands_use_the_first_token_that_they_find() -> Result<()> {
     let file = text(&home.join("token"));
     std::fs::write(&file, create_account(&server, "mounted", "viewer").await?)?;
     let exported = create_account(&server, "exported", "viewer").await?;
-    let variables = [
-        ("SOJOURN_TOKEN_FILE", &*file),
-        ("SOJOURN_TOKEN", &*exported),
-    ];
+    let variables = [("SOJOURN_TOKEN_FILE", &*file), ("SOJOURN_TOKEN", &*exported)];
     for (count, account) in ["saved", "mounted", "exported"].into_iter().enumerate() {
         let whoami = command(&["whoami"], &variables[..count])?;
         says(&exits(0, whoami).await?, account)?;

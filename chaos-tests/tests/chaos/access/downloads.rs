@@ -14,11 +14,8 @@ use sojourn_client::{Client, Error};
 async fn page_through(client: &Client) -> Result<usize, Error> {
     let (mut count, mut page_token) = (0, String::new());
     loop {
-        let request = ListSuppressionsRequest {
-            page_size: 1_000,
-            page_token,
-            ..Default::default()
-        };
+        let request =
+            ListSuppressionsRequest { page_size: 1_000, page_token, ..Default::default() };
         let page = client.suppressions(request).await?;
         count += page.suppressions.len();
         if page.next_page_token.is_empty() {
@@ -33,19 +30,13 @@ async fn downloads_are_audited_and_can_be_restricted() -> Result<()> {
     let guarded = Guarded::start().await?;
     let root = guarded.root.as_str();
     let ann = signal("shop.signup", "1", "email=ann@example.org");
-    send(
-        &guarded.admin()?,
-        ann.attributes(&json!({ "name": "Ann" }))?,
-    )
-    .await?;
+    send(&guarded.admin()?, ann.attributes(&json!({ "name": "Ann" }))?).await?;
     let scratch = guarded.server().scratch();
     let [list, table] =
         ["list.txt", "table.csv"].map(|name| scratch.join(name).display().to_string());
     let addresses = (0..2_001).map(|n| format!("n{n}@example.org\n"));
     std::fs::write(&list, addresses.collect::<String>())?;
-    guarded
-        .ends(root, 0, &["suppression", "import", &list])
-        .await?;
+    guarded.ends(root, 0, &["suppression", "import", &list]).await?;
     let viewer = guarded.token("default", "viewer").await?;
     let developer = guarded.token("default", "developer").await?;
     let downloads: [(&str, &[&str]); 5] = [
@@ -59,13 +50,7 @@ async fn downloads_are_audited_and_can_be_restricted() -> Result<()> {
     for (token, command) in downloads {
         guarded.ends(token, 0, command).await?;
     }
-    let rows = guarded
-        .ends(
-            root,
-            0,
-            &["audit", "list", "--operation", "Downloads.Start"],
-        )
-        .await?;
+    let rows = guarded.ends(root, 0, &["audit", "list", "--operation", "Downloads.Start"]).await?;
     for list in ["suppressions", "customers", "executions", "path customers"] {
         says(&rows, &format!("export {list}"))?;
     }
@@ -75,46 +60,27 @@ async fn downloads_are_audited_and_can_be_restricted() -> Result<()> {
     })
     .await?;
 
-    guarded
-        .ends(&viewer, 1, &["customer", "downloads", "restrict"])
-        .await?;
-    guarded
-        .ends(root, 0, &["customer", "downloads", "restrict"])
-        .await?;
+    guarded.ends(&viewer, 1, &["customer", "downloads", "restrict"]).await?;
+    guarded.ends(root, 0, &["customer", "downloads", "restrict"]).await?;
     says(
-        &guarded
-            .ends(root, 0, &["audit", "list", "--limit", "5"])
-            .await?,
+        &guarded.ends(root, 0, &["audit", "list", "--limit", "5"]).await?,
         "Downloads.SetSettings",
     )?;
     std::fs::remove_file(&table)?;
     for (token, command) in downloads {
-        says(
-            &guarded.ends(token, 1, command).await?,
-            "customers.download",
-        )?;
+        says(&guarded.ends(token, 1, command).await?, "customers.download")?;
     }
     let reader = guarded.token("default", "standard").await?;
     guarded.ends(&reader, 0, &["customer", "list"]).await?;
     let refused = page_through(&guarded.client(&reader)?).await;
-    ensure!(
-        refused
-            .as_ref()
-            .is_err_and(|e| e.cause() == "download_restricted"),
-        "{refused:?}"
-    );
+    ensure!(refused.as_ref().is_err_and(|e| e.cause() == "download_restricted"), "{refused:?}");
     guarded.ends(&reader, 0, &["suppression", "list"]).await?;
-    let permitted = guarded
-        .token_with("default", &["executions.read", "customers.download"])
-        .await?;
+    let permitted =
+        guarded.token_with("default", &["executions.read", "customers.download"]).await?;
     ensure!(page_through(&guarded.client(&permitted)?).await? == 2_001);
-    guarded
-        .ends(&permitted, 0, &["suppression", "export"])
-        .await?;
+    guarded.ends(&permitted, 0, &["suppression", "export"]).await?;
 
-    guarded
-        .ends(root, 0, &["customer", "downloads", "allow"])
-        .await?;
+    guarded.ends(root, 0, &["customer", "downloads", "allow"]).await?;
     ensure!(page_through(&guarded.client(&reader)?).await? == 2_001);
     Ok(())
 }

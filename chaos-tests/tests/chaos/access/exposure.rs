@@ -114,10 +114,7 @@ async fn an_exposed_cluster_warns_until_it_is_guarded_and_then_insists_on_tls() 
     let with_token = format!("SOJOURN_TOKEN=sjs_wrong {list}");
     says(&machine.exits(2, &with_token).await?, "not encrypted")?;
     let allowed = format!("SOJOURN_ALLOW_PLAIN=1 {with_token}");
-    says(
-        &machine.exits(1, &allowed).await?,
-        "came from SOJOURN_TOKEN",
-    )?;
+    says(&machine.exits(1, &allowed).await?, "came from SOJOURN_TOKEN")?;
     let enable = format!("sojourn {SOCKET} --deadline 30s access enable >&2");
     says(&machine.exits(1, &enable).await?, findings[0])?;
     node.kill().await?;
@@ -127,22 +124,15 @@ async fn an_exposed_cluster_warns_until_it_is_guarded_and_then_insists_on_tls() 
     let identity = format!("cert = {:?}, key = {:?}", files.cert, files.key);
     let peer_tls = format!("listen.peer_tls = {{ {identity}, ca = {:?} }}\n", ca.pem());
     machine.write("peers.toml", &peer_tls)?;
-    machine.write(
-        "tls.toml",
-        &format!("{peer_tls}listen.tls = {{ {identity} }}\n"),
-    )?;
+    machine.write("tls.toml", &format!("{peer_tls}listen.tls = {{ {identity} }}\n"))?;
     let secured = format!("{serve} --config tls.toml");
     let (mut node, log) = machine.start(&secured, "for other nodes on").await?;
     assert!(!log.contains("without TLS"), "{log}");
     machine.exits(0, &enable).await?;
-    until(
-        "the first administrator's code exists",
-        WITHIN,
-        async || {
-            let exist = "test -s data/first-administrator -a -e data/rules";
-            Ok(machine.exits(0, exist).await.ok())
-        },
-    )
+    until("the first administrator's code exists", WITHIN, async || {
+        let exist = "test -s data/first-administrator -a -e data/rules";
+        Ok(machine.exits(0, exist).await.ok())
+    })
     .await?;
 
     let ca = text(&ca.pem());
@@ -152,9 +142,7 @@ async fn an_exposed_cluster_warns_until_it_is_guarded_and_then_insists_on_tls() 
     let publish = format!("{sojourn} journey publish welcome.yaml");
     let accept =
         "user accept --code-file data/first-administrator --email ada@example.org --name Ada";
-    machine
-        .exits(0, &format!("{sojourn} {accept} < password"))
-        .await?;
+    machine.exits(0, &format!("{sojourn} {accept} < password")).await?;
     machine.exits(0, &format!("{sojourn} logout")).await?;
     says(&machine.exits(1, &publish).await?, "sojourn login")?;
     let login = format!("{sojourn} login ada@example.org < password");
@@ -165,16 +153,11 @@ async fn an_exposed_cluster_warns_until_it_is_guarded_and_then_insists_on_tls() 
         "sojourn serve --config peers.toml --data second --join {HOST}:7412 --listen {HOST}:0 --http {HOST}:0 --peer {HOST}:0"
     );
     says(&machine.exits(1, &join).await?, findings[0])?;
-    let nodes = machine
-        .exits(0, &format!("{sojourn} --json cluster status"))
-        .await?;
+    let nodes = machine.exits(0, &format!("{sojourn} --json cluster status")).await?;
     let status: serde_json::Value = serde_json::from_str(&nodes)?;
     assert_eq!(status["nodes"].as_array().map(Vec::len), Some(1));
     node.kill().await?;
-    says(
-        &machine.exits(2, &format!("sojourn {serve}")).await?,
-        findings[0],
-    )
+    says(&machine.exits(2, &format!("sojourn {serve}")).await?, findings[0])
 }
 
 #[tokio::test]

@@ -42,9 +42,7 @@ async fn emails_tasks_and_reports_stop_when_a_colleague_leaves() -> Result<()> {
     };
     let api = MockApi::start(|_| (200, json!({}))).await?;
     run(&format!("endpoint put mailer --url {}", api.url)).await?;
-    admin
-        .put_contact_policy("channels: [mailer]", "test")
-        .await?;
+    admin.put_contact_policy("channels: [mailer]", "test").await?;
     let dashboard = guarded.server().scratch().join("sales.yaml");
     std::fs::write(&dashboard, "dashboard: sales\ntitle: Sales\n")?;
     run(&format!("dashboard put {}", dashboard.display())).await?;
@@ -54,20 +52,10 @@ async fn emails_tasks_and_reports_stop_when_a_colleague_leaves() -> Result<()> {
     join().await?;
     admin.grant_person("other", ADA, "standard").await?;
     // Removing a person from another workspace has no effect on this one.
-    admin
-        .invite(invitation("other", "sales@example.com", "standard"))
-        .await?;
-    admin
-        .remove_person("other", "sales@example.com", false)
-        .await?;
+    admin.invite(invitation("other", "sales@example.com", "standard")).await?;
+    admin.remove_person("other", "sales@example.com", false).await?;
 
-    let hers = || {
-        relay
-            .got()
-            .iter()
-            .filter(|mail| mail.to.eq_ignore_ascii_case(ADA))
-            .count()
-    };
+    let hers = || relay.got().iter().filter(|mail| mail.to.eq_ignore_ascii_case(ADA)).count();
     let lead = async |name: &str, is_sent: bool| {
         let (who, before) = (customer(name), hers());
         let created = signal("lead.created", &who, name)
@@ -101,16 +89,9 @@ async fn emails_tasks_and_reports_stop_when_a_colleague_leaves() -> Result<()> {
         signal("lead.created", &customer("member"), "again").attributes(&json!({ "size": 1 }))?,
     )
     .await?;
-    let task = deleted
-        .failed
-        .iter()
-        .map(|action| action.number)
-        .min()
-        .unwrap_or(0);
-    run(&format!(
-        "execution retry --customer id=deleted --journey lead {task} --reason reassign"
-    ))
-    .await?;
+    let task = deleted.failed.iter().map(|action| action.number).min().unwrap_or(0);
+    run(&format!("execution retry --customer id=deleted --journey lead {task} --reason reassign"))
+        .await?;
     until("two tasks are open", WAIT, async || {
         Ok((admin.tasks("", "", 10).await?.tasks.len() == 2).then_some(()))
     })

@@ -58,25 +58,14 @@ async fn a_released_cluster_stays_open_until_access_is_enabled() -> Result<()> {
     let root = new_token(&open.with_workspace("*"), "root", "super_admin").await?;
     let sender = new_token(&open, "shop", "sender").await?;
     // Even before access control is enabled, a request that carries a token is limited to that token's permissions.
-    says(
-        &ends(&cli, &sender, 1, &["journey", "list"]).await?,
-        "journeys.read",
-    )?;
+    says(&ends(&cli, &sender, 1, &["journey", "list"]).await?, "journeys.read")?;
     let unknown = cli.ends(0, &["token", "new", "--offline"]).await?;
-    says(
-        &ends(&cli, unknown.trim(), 1, &["journey", "list"]).await?,
-        "revoked",
-    )?;
+    says(&ends(&cli, unknown.trim(), 1, &["journey", "list"]).await?, "revoked")?;
 
     let anonymous = watch(&server, "").await?;
     let report = cli.json(&["access", "enable", "--dry-run"]).await?;
-    ensure!(
-        report["guarded"] == false && report["administrators"][0] == "root",
-        "{report}"
-    );
-    let callers = report["anonymous_callers"]
-        .as_array()
-        .context("no callers")?;
+    ensure!(report["guarded"] == false && report["administrators"][0] == "root", "{report}");
+    let callers = report["anonymous_callers"].as_array().context("no callers")?;
     ensure!(
         callers.iter().any(|c| c["workspace"] == "default"
             && c["program"] == "source story"
@@ -87,14 +76,8 @@ async fn a_released_cluster_stays_open_until_access_is_enabled() -> Result<()> {
     ensure!(failure(anonymous).await?.code() == Code::Unauthenticated);
 
     server.crash().await?;
-    says(
-        &cli.ends(1, &["journey", "list"]).await?,
-        "requires credentials",
-    )?;
-    says(
-        &ends(&cli, &root, 0, &["journey", "list"]).await?,
-        "aufnahme",
-    )?;
+    says(&cli.ends(1, &["journey", "list"]).await?, "requires credentials")?;
+    says(&ends(&cli, &root, 0, &["journey", "list"]).await?, "aufnahme")?;
     let shop = connect(&server.url(), &sender)?;
     send(&shop, signal("a.b", &ann, "guarded")).await.map(drop)
 }
@@ -106,32 +89,19 @@ async fn a_new_cluster_can_be_guarded_from_the_start() -> Result<()> {
     let token = Cli::of("http://127.0.0.1:1");
     let token = token.ends(0, &["token", "new", "--offline"]).await?;
     std::fs::write(&file, &token)?;
-    let setup = Setup::default().env("SOJOURN_ACCESS__ENABLED", "true").env(
-        "SOJOURN_ACCESS__FIRST_TOKEN_FILE",
-        &file.display().to_string(),
-    );
+    let setup = Setup::default()
+        .env("SOJOURN_ACCESS__ENABLED", "true")
+        .env("SOJOURN_ACCESS__FIRST_TOKEN_FILE", &file.display().to_string());
     let mut server = Server::start(setup).await?;
-    says(
-        &server.commands().ends(1, &["whoami"]).await?,
-        "requires credentials",
-    )?;
+    says(&server.commands().ends(1, &["whoami"]).await?, "requires credentials")?;
     let first = connect(&server.url(), token.trim())?;
     let me = first.who_am_i().await?;
     let left = me.expires_at.context("it never expires")? - crate::support::now();
-    ensure!(
-        me.guarded && (23..24).contains(&(left / 3_600_000_000)),
-        "{me:?}"
-    );
+    ensure!(me.guarded && (23..24).contains(&(left / 3_600_000_000)), "{me:?}");
     // A restart must not recreate the initial token after it has been revoked.
-    first
-        .with_workspace("*")
-        .revoke_token(&me.credential, "test")
-        .await?;
+    first.with_workspace("*").revoke_token(&me.credential, "test").await?;
     server.crash().await?;
-    says(
-        &ends(&server.commands(), token.trim(), 1, &["whoami"]).await?,
-        "revoked",
-    )?;
+    says(&ends(&server.commands(), token.trim(), 1, &["whoami"]).await?, "revoked")?;
 
     let addresses = Addresses::fixed()?;
     let mut waiting = Server::new(Setup {
@@ -148,10 +118,7 @@ async fn a_new_cluster_can_be_guarded_from_the_start() -> Result<()> {
     let cli = waiting.commands();
     ensure!(cli.json(&["cluster", "init", "--secure"]).await?["guarded"] == true);
     waiting.ready().await?;
-    says(
-        &cli.ends(1, &["journey", "list"]).await?,
-        "requires credentials",
-    )
+    says(&cli.ends(1, &["journey", "list"]).await?, "requires credentials")
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -183,32 +150,23 @@ async fn rotation_loses_no_call_and_revocation_reaches_every_node() -> Result<()
         let node = guarded.cluster.node(place);
         // The account's name is added to the actor exactly once, even if the request is forwarded to another node.
         let name = format!("via-{place}");
-        let view = connect(&node.url(), &new)?
-            .put_view(&name, "/paths", 0, "ann")
-            .await?;
+        let view = connect(&node.url(), &new)?.put_view(&name, "/paths", 0, "ann").await?;
         ensure!(view.view.is_some_and(|view| view.actor == "shop for ann"));
         watches.push(watch(node, &new).await?);
         let subscribe = wire::work_request::What::Subscribe(wire::Subscribe {
             names: vec!["score".into()],
             ..Default::default()
         });
-        let first = tokio_stream::once(wire::WorkRequest {
-            what: Some(subscribe),
-        });
+        let first = tokio_stream::once(wire::WorkRequest { what: Some(subscribe) });
         let mut request = Request::new(futures::StreamExt::chain(first, tokio_stream::pending()));
-        request
-            .metadata_mut()
-            .insert("authorization", format!("Bearer {new}").parse()?);
+        request.metadata_mut().insert("authorization", format!("Bearer {new}").parse()?);
         let mut service = wire::workers_client::WorkersClient::connect(node.url()).await?;
         workers.push(service.work(request).await?.into_inner());
     }
     let revoking = load(shop, "revoking");
     more(&revoking, 20).await?;
     let revoked = admin.revoke_token(&new[..16], "test").await?;
-    ensure!(
-        revoked.revoked && revoked.unconfirmed_nodes.is_empty(),
-        "{revoked:?}"
-    );
+    ensure!(revoked.revoked && revoked.unconfirmed_nodes.is_empty(), "{revoked:?}");
     // Every node refuses the token by the time that the response arrives.
     for place in 0..3 {
         ensure!(watch(guarded.cluster.node(place), &new).await.is_err());
@@ -226,23 +184,14 @@ async fn rotation_loses_no_call_and_revocation_reaches_every_node() -> Result<()
     let spare = guarded.token("default", "sender").await?;
     guarded.cluster.kill(2)?;
     let revoked = guarded.admin()?.revoke_token(&spare[..16], "test").await?;
-    ensure!(
-        revoked.unconfirmed_nodes == [guarded.cluster.id(2)],
-        "{revoked:?}"
-    );
+    ensure!(revoked.unconfirmed_nodes == [guarded.cluster.id(2)], "{revoked:?}");
 
     // Without a majority, tokens and the socket still work, but nothing can be changed.
     guarded.cluster.kill(1)?;
     let (server, root) = (guarded.server(), guarded.root.as_str());
-    says(
-        &guarded.ends(root, 0, &["whoami"]).await?,
-        "service account root",
-    )?;
+    says(&guarded.ends(root, 0, &["whoami"]).await?, "service account root")?;
     says(&guarded.ends(&spare, 1, &["whoami"]).await?, "revoked")?;
-    says(
-        &socket(server).ends(0, &["whoami"]).await?,
-        "local administrator",
-    )?;
+    says(&socket(server).ends(0, &["whoami"]).await?, "local administrator")?;
     let hurried = guarded.admin()?.with_deadline(Duration::from_secs(2));
     ensure!(new_token(&hurried, "late", "sender").await.is_err());
     Ok(())
@@ -266,33 +215,16 @@ async fn a_restore_keeps_accounts_and_tokens_unless_it_is_told_not_to() -> Resul
     drop(guarded);
 
     let (copy, _) = restored(&place, Setup::default()).await?;
-    says(
-        &copy.commands().ends(1, &["whoami"]).await?,
-        "requires credentials",
-    )?;
+    says(&copy.commands().ends(1, &["whoami"]).await?, "requires credentials")?;
     ends(&copy.commands(), &root, 0, &["cluster", "begin-restored"]).await?;
 
     let mut copy = Server::new(Setup::default())?;
     let data = copy.data().display().to_string();
-    let restore = [
-        "restore",
-        &place,
-        "--at",
-        &backup.id,
-        "--data",
-        &data,
-        "--no-access",
-    ];
+    let restore = ["restore", &place, "--at", &backup.id, "--data", &data, "--no-access"];
     copy.commands().ends(0, &restore).await?;
     copy.launch()?;
     copy.listening().await?;
     let status = copy.commands().json(&["access", "status"]).await?;
-    ensure!(
-        status["guarded"] == false && status["accounts"] == 0,
-        "{status}"
-    );
-    says(
-        &ends(&copy.commands(), &root, 1, &["whoami"]).await?,
-        "revoked",
-    )
+    ensure!(status["guarded"] == false && status["accounts"] == 0, "{status}");
+    says(&ends(&copy.commands(), &root, 1, &["whoami"]).await?, "revoked")
 }

@@ -26,9 +26,7 @@ fn app_code(key: &str, ahead: u64) -> Result<String> {
     let alphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZ234567";
     let values = key.chars().filter_map(|letter| alphabet.find(letter));
     let bits: String = values.map(|value| format!("{value:05b}")).collect();
-    let bytes = (0..bits.len())
-        .step_by(8)
-        .map(|at| u8::from_str_radix(&bits[at..at + 8], 2));
+    let bytes = (0..bits.len()).step_by(8).map(|at| u8::from_str_radix(&bits[at..at + 8], 2));
     let bytes = bytes.collect::<Result<Vec<_>, _>>()?;
     let step = SystemTime::UNIX_EPOCH.elapsed()?.as_secs() / 30 + ahead;
     let key = hmac::Key::new(hmac::HMAC_SHA1_FOR_LEGACY_USE_ONLY, &bytes);
@@ -39,17 +37,11 @@ fn app_code(key: &str, ahead: u64) -> Result<String> {
 }
 
 fn with_code(password: &str, code: &str) -> LoginRequest {
-    LoginRequest {
-        one_time_code: code.to_owned(),
-        ..credentials(ADA, password)
-    }
+    LoginRequest { one_time_code: code.to_owned(), ..credentials(ADA, password) }
 }
 
 async fn join(guarded: &Guarded, email: &str) -> Result<Client> {
-    let request = InviteRequest {
-        link_only: true,
-        ..invitation("*", email, "super_admin")
-    };
+    let request = InviteRequest { link_only: true, ..invitation("*", email, "super_admin") };
     let link = guarded.admin()?.invite(request).await?.link;
     guarded.client(&accept(guarded, &link).await?)
 }
@@ -73,14 +65,8 @@ async fn enable_codes(ada: &Client) -> Result<(String, Vec<String>)> {
 async fn one_time_codes_work_once_and_can_be_required_and_reset() -> Result<()> {
     let guarded = Guarded::start().await?;
     let (root, visitor) = (guarded.admin()?, anonymous(&guarded)?);
-    let (ada, bob) = (
-        join(&guarded, ADA).await?,
-        join(&guarded, "bob@example.com").await?,
-    );
-    let require = UpdateLoginPolicyRequest {
-        require_codes: Some(true),
-        ..Default::default()
-    };
+    let (ada, bob) = (join(&guarded, ADA).await?, join(&guarded, "bob@example.com").await?);
+    let require = UpdateLoginPolicyRequest { require_codes: Some(true), ..Default::default() };
     assert_eq!(cause(ada.update_login_policy(require).await), "locks_out");
     let (key, recovery) = enable_codes(&ada).await?;
 
@@ -89,27 +75,15 @@ async fn one_time_codes_work_once_and_can_be_required_and_reset() -> Result<()> 
     let next = app_code(&key, 1)?;
     assert_eq!(login(PASSWORD, "").await, "code_required");
     assert_eq!(login(OTHER_PASSWORD, &next).await, "wrong_password");
-    assert_eq!(
-        login(PASSWORD, &app_code(&key, 9)?).await,
-        "wrong_one_time_code"
-    );
+    assert_eq!(login(PASSWORD, &app_code(&key, 9)?).await, "wrong_one_time_code");
     let mut twice: [String; 2] =
         tokio::join!(login(PASSWORD, &next), login(PASSWORD, &next)).into();
     twice.sort();
     assert_eq!(twice, ["not refused", "wrong_one_time_code"]);
-    let (home, typed) = (
-        tempfile::tempdir()?,
-        format!("{PASSWORD}\n{}", recovery[0].to_uppercase()),
-    );
+    let (home, typed) =
+        (tempfile::tempdir()?, format!("{PASSWORD}\n{}", recovery[0].to_uppercase()));
     for exit in [0, 1] {
-        terminal(
-            guarded.server(),
-            home.path(),
-            &typed,
-            exit,
-            "login ada@example.com",
-        )
-        .await?;
+        terminal(guarded.server(), home.path(), &typed, exit, "login ada@example.com").await?;
     }
     let renewed = ada.renew_recovery_codes(PASSWORD, &recovery[1]).await?;
     assert_eq!(login(PASSWORD, &recovery[2]).await, "wrong_one_time_code");
@@ -119,21 +93,13 @@ async fn one_time_codes_work_once_and_can_be_required_and_reset() -> Result<()> 
 
     ada.update_login_policy(require).await?;
     assert_eq!(cause(bob.current_person().await), "session_ended");
-    assert_eq!(
-        cause(ada.disable_one_time_codes(PASSWORD, &recovery[0]).await),
-        "codes_required"
-    );
-    assert_eq!(
-        cause(ada.reset_one_time_codes("*", ADA).await),
-        "own_account"
-    );
+    assert_eq!(cause(ada.disable_one_time_codes(PASSWORD, &recovery[0]).await), "codes_required");
+    assert_eq!(cause(ada.reset_one_time_codes("*", ADA).await), "own_account");
 
     // Knowing the password does not allow replacing the key, and does not reset the count of wrong codes.
     let key = visitor.generate_authenticator_key(ADA).await?.key;
-    let setting_up = LoginRequest {
-        authenticator_key: key.clone(),
-        ..with_code(PASSWORD, &app_code(&key, 1)?)
-    };
+    let setting_up =
+        LoginRequest { authenticator_key: key.clone(), ..with_code(PASSWORD, &app_code(&key, 1)?) };
     until("a delay", WAIT, async || {
         let refused = service(guarded.server())?.login(setting_up.clone()).await;
         let code = refused.err().context("the key was replaced")?.code();
@@ -144,19 +110,11 @@ async fn one_time_codes_work_once_and_can_be_required_and_reset() -> Result<()> 
     root.reset_one_time_codes("*", ADA).await?;
     assert_eq!(cause(ada.current_person().await), "session_ended");
     assert_eq!(login(PASSWORD, &recovery[1]).await, "code_setup_required");
-    let request = LoginRequest {
-        one_time_code: app_code(&key, 0)?,
-        ..setting_up
-    };
+    let request = LoginRequest { one_time_code: app_code(&key, 0)?, ..setting_up };
     assert_eq!(visitor.login(request).await?.recovery_codes.len(), 10);
 
     let rows = trail(&guarded, "--object ada@example.com").await?;
-    for operation in [
-        "EnableCodes",
-        "DisableCodes",
-        "RenewRecoveryCodes",
-        "ResetCodes",
-    ] {
+    for operation in ["EnableCodes", "DisableCodes", "RenewRecoveryCodes", "ResetCodes"] {
         assert!(rows.contains(operation), "{operation}: {rows}");
     }
     assert!(!guarded.server().stderr().contains(&key));
@@ -174,10 +132,8 @@ async fn an_emailed_reset_link_works_once_and_still_needs_a_code() -> Result<()>
     let (visitor, ada) = (anonymous(&guarded)?, join(&guarded, ADA).await?);
     let (_, recovery) = enable_codes(&ada).await?;
     let emailed_code = async |count: usize| {
-        let mail = until("an email", WAIT, async || {
-            Ok(relay.got().into_iter().nth(count - 1))
-        })
-        .await?;
+        let mail =
+            until("an email", WAIT, async || Ok(relay.got().into_iter().nth(count - 1))).await?;
         assert_eq!(mail.to, ADA);
         anyhow::Ok(code(&mail.part("text/plain")))
     };
@@ -202,16 +158,9 @@ async fn an_emailed_reset_link_works_once_and_still_needs_a_code() -> Result<()>
     let session = guarded.client(&reset(&recovery[1]).await?.token)?;
     assert_eq!(cause(reset(&recovery[2]).await), "unknown_invitation");
     assert_eq!(cause(ada.current_person().await), "session_ended");
-    assert_eq!(
-        cause(visitor.login(credentials(ADA, PASSWORD)).await),
-        "wrong_password"
-    );
+    assert_eq!(cause(visitor.login(credentials(ADA, PASSWORD)).await), "wrong_password");
     assert_eq!(relay.got().len(), 1);
-    assert!(
-        trail(&guarded, "--operation Logins.RequestReset")
-            .await?
-            .contains(ADA)
-    );
+    assert!(trail(&guarded, "--operation Logins.RequestReset").await?.contains(ADA));
 
     // Shortening the session length also affects existing sessions.
     visitor.request_password_reset(ADA).await?;
@@ -219,31 +168,14 @@ async fn an_emailed_reset_link_works_once_and_still_needs_a_code() -> Result<()>
     visitor.invitation(&second).await?;
     command(&guarded, &guarded.root, "user policy --session-length 30m").await?;
     session.current_person().await?;
-    guarded
-        .server()
-        .faults()?
-        .clock(micros(Duration::from_secs(61 * 60)))?;
-    until("the session's end", WAIT, async || {
-        Ok(session.current_person().await.err())
-    })
-    .await?;
-    assert_eq!(
-        cause(visitor.invitation(&second).await),
-        "unknown_invitation"
-    );
+    guarded.server().faults()?.clock(micros(Duration::from_secs(61 * 60)))?;
+    until("the session's end", WAIT, async || Ok(session.current_person().await.err())).await?;
+    assert_eq!(cause(visitor.invitation(&second).await), "unknown_invitation");
 
     command(&guarded, &guarded.root, "user policy --email-reset false").await?;
-    assert_eq!(
-        cause(visitor.request_password_reset(ADA).await),
-        "no_email_reset"
-    );
-    let provider_only = UpdateLoginPolicyRequest {
-        provider_only: Some(true),
-        ..Default::default()
-    };
-    assert_eq!(
-        cause(guarded.admin()?.update_login_policy(provider_only).await),
-        "no_provider"
-    );
+    assert_eq!(cause(visitor.request_password_reset(ADA).await), "no_email_reset");
+    let provider_only =
+        UpdateLoginPolicyRequest { provider_only: Some(true), ..Default::default() };
+    assert_eq!(cause(guarded.admin()?.update_login_policy(provider_only).await), "no_provider");
     Ok(())
 }

@@ -19,10 +19,7 @@ const SAVE_URL: &[&str] = &[
 
 async fn send_forwarded_request(server: &Server) -> Result<()> {
     let url = format!("http://{}/api/v1/customers/list", server.http_address());
-    let headers = [
-        ("content-type", "application/json"),
-        ("x-forwarded-for", "203.0.113.5"),
-    ];
+    let headers = [("content-type", "application/json"), ("x-forwarded-for", "203.0.113.5")];
     http::post(&url, &headers, "{}").await?;
     Ok(())
 }
@@ -44,9 +41,7 @@ async fn a_saved_public_url_is_a_notice_until_access_control_is_enabled() -> Res
 
     let socket = format!("unix:{}/admin.sock", server.data().display());
     let administrator = Cli::of(socket);
-    administrator
-        .ends(0, &["access", "enable", "--yes"])
-        .await?;
+    administrator.ends(0, &["access", "enable", "--yes"]).await?;
     says(&administrator.ends(0, STATUS).await?, "all well")
 }
 

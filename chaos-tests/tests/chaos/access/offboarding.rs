@@ -46,10 +46,8 @@ async fn nothing_of_a_removed_person_keeps_working_and_the_trail_still_names_the
     let invited = admin.invite(invitation("default", ADA, "admin")).await?;
     let session = accept(&guarded, &invited.link).await?;
     let as_ada = async |line: &str| command(&guarded, &session, line).await;
-    let task = until("a task", WAIT, async || {
-        Ok(admin.tasks("", "", 1).await?.tasks.pop())
-    })
-    .await?;
+    let task =
+        until("a task", WAIT, async || Ok(admin.tasks("", "", 1).await?.tasks.pop())).await?;
     as_ada(&format!("task claim {}", task.id)).await?;
     as_ada("account create deploy --profile admin").await?;
     let first = as_ada("token new deploy --expires never").await?;
@@ -60,12 +58,8 @@ async fn nothing_of_a_removed_person_keeps_working_and_the_trail_still_names_the
     let listed = guarded.ends(root, 0, &["token", "list"]).await?;
     assert!(listed.contains(ADA), "{listed}");
     let ada = guarded.client(&session)?;
-    let hers = ada
-        .invite(invitation("default", "eve@example.com", "admin"))
-        .await?;
-    let other = admin
-        .invite(invitation("default", "bo@example.com", "admin"))
-        .await?;
+    let hers = ada.invite(invitation("default", "eve@example.com", "admin")).await?;
+    let other = admin.invite(invitation("default", "bo@example.com", "admin")).await?;
 
     // Once Ada is demoted, the admin invitation that she issued must stop working, or she could use it to regain access.
     admin.grant_person("default", ADA, "standard").await?;
@@ -75,10 +69,7 @@ async fn nothing_of_a_removed_person_keeps_working_and_the_trail_still_names_the
     let preview = as_root("user remove ada@example.com --revoke-tokens --dry-run").await?;
     ada.current_person().await?;
     let mut removed = as_root("user remove ada@example.com --revoke-tokens").await?;
-    assert_eq!(
-        removed["reports"],
-        json!([{ "workspace": "default", "dashboard": "sales" }])
-    );
+    assert_eq!(removed["reports"], json!([{ "workspace": "default", "dashboard": "sales" }]));
     assert_eq!(removed["alerts"], json!([{ "workspace": "default" }]));
     assert_eq!(
         removed["invitations"],
@@ -104,10 +95,7 @@ async fn nothing_of_a_removed_person_keeps_working_and_the_trail_still_names_the
     accept(&guarded, &other.link).await?;
     assert_eq!(admin.people("default").await?.len(), 1);
     let schedules = as_root("dashboard list").await?.to_string();
-    assert!(
-        schedules.contains("cy@") && !schedules.contains("Ada@"),
-        "{schedules}"
-    );
+    assert!(schedules.contains("cy@") && !schedules.contains("Ada@"), "{schedules}");
     let alerts = as_root("alert settings").await?;
     assert_eq!(alerts["recipients"], json!([]));
 
@@ -115,24 +103,12 @@ async fn nothing_of_a_removed_person_keeps_working_and_the_trail_still_names_the
     join(&guarded, "default", ADA, "standard").await?;
     as_root("account delete deploy").await?;
     let rows = trail(&guarded, "--actor ada@example.com").await?;
-    assert!(
-        rows.contains("Tasks.Claim") && !rows.contains("former"),
-        "{rows}"
-    );
-    let logins = rows
-        .lines()
-        .filter(|row| row.contains("People.AcceptInvitation") && row.contains("sjp_"));
+    assert!(rows.contains("Tasks.Claim") && !rows.contains("former"), "{rows}");
+    let logins =
+        rows.lines().filter(|row| row.contains("People.AcceptInvitation") && row.contains("sjp_"));
     assert_eq!(logins.count(), 2, "{rows}");
-    assert!(
-        trail(&guarded, "--actor deploy")
-            .await?
-            .contains("Access.CreateToken")
-    );
-    assert!(
-        trail(&guarded, "--object ada@example.com")
-            .await?
-            .contains("People.Remove")
-    );
+    assert!(trail(&guarded, "--actor deploy").await?.contains("Access.CreateToken"));
+    assert!(trail(&guarded, "--object ada@example.com").await?.contains("People.Remove"));
 
     // The console calls `WhoAmI` before it shows the login page, so that refusal must not clutter the audit trail.
     let visitor = sojourn_client::Client::builder(guarded.server().url());
@@ -166,17 +142,11 @@ async fn another_workspace_gains_nothing_until_its_invitation_is_accepted() -> R
     assert_eq!(shown.settings, Some(PersonalSettings::default()));
     assert_eq!(neighbour.people("other").await?, [shown]);
     assert_eq!(cause(neighbour.person("other", ADA).await), "no_person");
-    assert_eq!(
-        cause(neighbour.disable_person("other", ADA, false).await),
-        "no_person"
-    );
+    assert_eq!(cause(neighbour.disable_person("other", ADA, false).await), "no_person");
 
     // While the invitation is pending, the administrator of Ada's original workspace can still manage her account.
     let login = async || {
-        anonymous(&guarded)?
-            .login(credentials(ADA, PASSWORD))
-            .await
-            .map_err(anyhow::Error::from)
+        anonymous(&guarded)?.login(credentials(ADA, PASSWORD)).await.map_err(anyhow::Error::from)
     };
     assert_eq!(home.sessions_of("default", ADA).await?.len(), 1);
     let disabled = home.disable_person("default", ADA, false).await?;
@@ -199,15 +169,8 @@ async fn another_workspace_gains_nothing_until_its_invitation_is_accepted() -> R
     invite().await?;
     assert_eq!(ada.workspace_invitations().await?[0].profile, "developer");
     assert_eq!(answer(true).await?.grants.len(), 2);
-    assert!(
-        trail(&guarded, "--operation Members.AnswerInvitation")
-            .await?
-            .contains("developer")
-    );
-    assert_eq!(
-        cause(neighbour.disable_person("other", ADA, false).await),
-        "escalation"
-    );
+    assert!(trail(&guarded, "--operation Members.AnswerInvitation").await?.contains("developer"));
+    assert_eq!(cause(neighbour.disable_person("other", ADA, false).await), "escalation");
 
     let removed = neighbour.remove_person("other", ADA, false).await?;
     assert!(removed.has_other_access && removed.remaining_workspaces.is_empty());

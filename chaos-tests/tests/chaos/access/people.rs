@@ -24,9 +24,7 @@ pub const WAIT: Duration = Duration::from_secs(60);
 
 /// Calls one node without credentials or retries.
 pub fn service(server: &Server) -> Result<PeopleClient<Channel>> {
-    Ok(PeopleClient::new(
-        Channel::from_shared(server.url())?.connect_lazy(),
-    ))
+    Ok(PeopleClient::new(Channel::from_shared(server.url())?.connect_lazy()))
 }
 
 pub fn invitation(workspace: &str, email: &str, profile: &str) -> InviteRequest {
@@ -41,11 +39,7 @@ pub fn invitation(workspace: &str, email: &str, profile: &str) -> InviteRequest 
 /// The code in a link, or in an email that contains one.
 pub fn code(text: &str) -> String {
     let after = text.split_once('#').unwrap_or_default().1;
-    after
-        .split_whitespace()
-        .next()
-        .unwrap_or_default()
-        .to_owned()
+    after.split_whitespace().next().unwrap_or_default().to_owned()
 }
 
 pub fn anonymous(guarded: &Guarded) -> Result<Client> {
@@ -54,11 +48,7 @@ pub fn anonymous(guarded: &Guarded) -> Result<Client> {
 }
 
 pub fn credentials(email: &str, password: &str) -> LoginRequest {
-    LoginRequest {
-        email: email.to_owned(),
-        password: password.to_owned(),
-        ..Default::default()
-    }
+    LoginRequest { email: email.to_owned(), password: password.to_owned(), ..Default::default() }
 }
 
 /// Accepts an invitation and returns the session's token.
@@ -77,19 +67,13 @@ pub async fn join(
     email: &str,
     profile: &str,
 ) -> Result<Client> {
-    let invited = guarded
-        .admin()?
-        .invite(invitation(workspace, email, profile))
-        .await?;
+    let invited = guarded.admin()?.invite(invitation(workspace, email, profile)).await?;
     guarded.client(&accept(guarded, &invited.link).await?)
 }
 
 /// Why a call was refused.
 pub fn cause<T>(result: Result<T, Error>) -> String {
-    result.map_or_else(
-        |error| error.cause().to_owned(),
-        |_| "not refused".to_owned(),
-    )
+    result.map_or_else(|error| error.cause().to_owned(), |_| "not refused".to_owned())
 }
 
 /// Runs a command as a person whose files are in `home`, and returns its output.
@@ -107,11 +91,7 @@ pub async fn terminal(
     command.env("XDG_CONFIG_HOME", home).stdin(typed);
     let output = sojourn_chaos_tests::cli::output(command).await?;
     let text = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
-    ensure!(
-        output.status.code() == Some(exit),
-        "{args}: {}: {text}",
-        output.status
-    );
+    ensure!(output.status.code() == Some(exit), "{args}: {}: {text}", output.status);
     Ok(text)
 }
 
@@ -129,9 +109,7 @@ async fn from_browser(
     );
     let length = (message.len() as u32).to_be_bytes();
     let mut stream = tokio::net::TcpStream::connect(address).await?;
-    stream
-        .write_all(&[head.as_bytes(), &length[..], message].concat())
-        .await?;
+    stream.write_all(&[head.as_bytes(), &length[..], message].concat()).await?;
     let mut response = Vec::new();
     tokio::time::timeout(WAIT, stream.read_to_end(&mut response)).await??;
     Ok(String::from_utf8_lossy(&response).into_owned())
@@ -143,118 +121,55 @@ async fn the_first_administrator_invites_a_colleague_on_the_command_line() -> Re
     let (server, homes) = (guarded.server(), tempfile::tempdir()?);
     let (kim, ada) = (homes.path().join("kim"), homes.path().join("ada"));
     let file = server.data().join("first-administrator");
-    let first = until("the first code", WAIT, async || {
-        Ok(std::fs::read_to_string(&file).ok())
-    })
-    .await?;
+    let first =
+        until("the first code", WAIT, async || Ok(std::fs::read_to_string(&file).ok())).await?;
     assert_eq!(file.metadata()?.permissions().mode() & 0o777, 0o600);
 
-    let accept = format!(
-        "user accept --code-file {} --email Kim@Example.com",
-        file.display()
-    );
-    for (weak, why) in [
-        ("short", "12 to 256"),
-        ("kim@example.com1", "easy to guess"),
-    ] {
-        assert!(
-            terminal(server, &kim, weak, 1, &accept)
-                .await?
-                .contains(why)
-        );
+    let accept = format!("user accept --code-file {} --email Kim@Example.com", file.display());
+    for (weak, why) in [("short", "12 to 256"), ("kim@example.com1", "easy to guess")] {
+        assert!(terminal(server, &kim, weak, 1, &accept).await?.contains(why));
     }
     terminal(server, &kim, PASSWORD, 0, &accept).await?;
-    assert_eq!(
-        cause(anonymous(&guarded)?.invitation(&first).await),
-        "unknown_invitation"
-    );
-    until("the file's removal", WAIT, async || {
-        Ok((!file.exists()).then_some(()))
-    })
-    .await?;
+    assert_eq!(cause(anonymous(&guarded)?.invitation(&first).await), "unknown_invitation");
+    until("the file's removal", WAIT, async || Ok((!file.exists()).then_some(()))).await?;
 
-    let link = terminal(
-        server,
-        &kim,
-        "",
-        0,
-        "user invite ada@example.com --profile standard",
-    )
-    .await?;
+    let link =
+        terminal(server, &kim, "", 0, "user invite ada@example.com --profile standard").await?;
     let typed = format!("{}\n{OTHER_PASSWORD}", code(&link));
     terminal(server, &ada, &typed, 0, "user accept").await?;
     terminal(server, &ada, &typed, 1, "user accept").await?;
     terminal(server, &ada, "", 1, "user list").await?;
-    terminal(
-        server,
-        &ada,
-        "",
-        1,
-        "user settings --time-zone Mars/Olympus",
-    )
-    .await?;
-    terminal(
-        server,
-        &ada,
-        "",
-        0,
-        "user settings --name Ada --time-zone Asia/Tokyo",
-    )
-    .await?;
+    terminal(server, &ada, "", 1, "user settings --time-zone Mars/Olympus").await?;
+    terminal(server, &ada, "", 0, "user settings --name Ada --time-zone Asia/Tokyo").await?;
     let shown = terminal(server, &kim, "", 0, "user show ada@example.com").await?;
-    assert!(
-        shown.contains("Asia/Tokyo") && shown.contains("standard in default"),
-        "{shown}"
-    );
+    assert!(shown.contains("Asia/Tokyo") && shown.contains("standard in default"), "{shown}");
 
     // A person cannot record a change under another name.
     terminal(server, &ada, "", 0, "view put Mine /paths --actor mallory").await?;
     assert_eq!(guarded.admin()?.views().await?[0].actor, "ada@example.com");
 
     let saved = std::fs::read_to_string(ada.join("sojourn/credentials.toml"))?;
-    let token = saved
-        .split('"')
-        .find(|part| part.starts_with("sjp_"))
-        .context("no token")?;
+    let token = saved.split('"').find(|part| part.starts_with("sjp_")).context("no token")?;
     terminal(server, &ada, "", 0, "logout").await?;
-    assert_eq!(
-        cause(guarded.client(token)?.current_person().await),
-        "session_ended"
-    );
+    assert_eq!(cause(guarded.client(token)?.current_person().await), "session_ended");
     terminal(server, &ada, PASSWORD, 1, "login ada@example.com").await?;
     terminal(server, &ada, OTHER_PASSWORD, 0, "login ada@example.com").await?;
     terminal(server, &kim, "", 0, "user remove ada@example.com").await?;
     terminal(server, &ada, "", 1, "view list").await?;
 
-    guarded
-        .ends(
-            &guarded.root,
-            0,
-            &["account", "delete", "root", "--cluster"],
-        )
-        .await?;
+    guarded.ends(&guarded.root, 0, &["account", "delete", "root", "--cluster"]).await?;
     // An invited super administrator does not count until they accept, so Kim is still the last one.
-    terminal(
-        server,
-        &kim,
-        "",
-        0,
-        "user invite lee@example.com --profile super_admin",
-    )
-    .await?;
-    for command in [
-        "remove kim@example.com --cluster",
-        "grant kim@example.com --cluster --profile admin",
-    ] {
+    terminal(server, &kim, "", 0, "user invite lee@example.com --profile super_admin").await?;
+    for command in
+        ["remove kim@example.com --cluster", "grant kim@example.com --cluster --profile admin"]
+    {
         let refused = terminal(server, &kim, "", 1, &format!("user {command}")).await?;
         assert!(refused.contains("last super administrator"), "{refused}");
     }
 
     // The admin socket is the way back in after a forgotten password.
     let socket = crate::access::tls::admin(server);
-    let link = socket
-        .ends(0, &["user", "reset-password", "kim@example.com"])
-        .await?;
+    let link = socket.ends(0, &["user", "reset-password", "kim@example.com"]).await?;
     terminal(server, &kim, "", 1, "user list").await?;
     let typed = format!("{}\n{OTHER_PASSWORD}", code(&link));
     terminal(server, &kim, &typed, 0, "user accept").await?;
@@ -269,17 +184,14 @@ async fn wrong_passwords_are_throttled_and_reveal_nothing() -> Result<()> {
     let mut refusals = Vec::new();
     for email in ["ada@example.com", "nobody@example.com"] {
         let attempts = (0..8).map(|_| async {
-            let refused = service(guarded.server())?
-                .login(credentials(email, "a wrong guess"))
-                .await;
+            let refused =
+                service(guarded.server())?.login(credentials(email, "a wrong guess")).await;
             let status = refused.err().context("a wrong password was accepted")?;
             anyhow::Ok((status.code(), status.message().to_owned()))
         });
         let mut answers = futures::future::try_join_all(attempts).await?;
         assert!(
-            answers
-                .iter()
-                .any(|(code, _)| *code == tonic::Code::ResourceExhausted),
+            answers.iter().any(|(code, _)| *code == tonic::Code::ResourceExhausted),
             "{answers:?}"
         );
         answers.retain(|(code, _)| *code == tonic::Code::Unauthenticated);
@@ -290,29 +202,15 @@ async fn wrong_passwords_are_throttled_and_reveal_nothing() -> Result<()> {
     assert_eq!(refusals.len(), 1, "{refusals:?}");
 
     // The SDK waits until the delay imposed by the failed logins has passed.
-    let second = anonymous(&guarded)?
-        .login(credentials("ADA@example.com", PASSWORD))
-        .await?;
+    let second = anonymous(&guarded)?.login(credentials("ADA@example.com", PASSWORD)).await?;
     assert_eq!(ada.sessions().await?.len(), 2);
-    assert!(
-        ada.change_password("a wrong guess", OTHER_PASSWORD)
-            .await
-            .is_err()
-    );
+    assert!(ada.change_password("a wrong guess", OTHER_PASSWORD).await.is_err());
     ada.change_password(PASSWORD, OTHER_PASSWORD).await?;
-    assert_eq!(
-        cause(guarded.client(&second.token)?.sessions().await),
-        "session_ended"
-    );
-    let old = anonymous(&guarded)?
-        .login(credentials("ada@example.com", PASSWORD))
-        .await;
+    assert_eq!(cause(guarded.client(&second.token)?.sessions().await), "session_ended");
+    let old = anonymous(&guarded)?.login(credentials("ada@example.com", PASSWORD)).await;
     assert_eq!(cause(old), "wrong_password");
     let session = ada.sessions().await?.remove(0);
-    assert!(
-        session.current && session.address.starts_with("127."),
-        "{session:?}"
-    );
+    assert!(session.current && session.address.starts_with("127."), "{session:?}");
     Ok(())
 }
 
@@ -324,92 +222,38 @@ async fn a_workspace_administrator_cannot_reach_beyond_the_workspace() -> Result
     let admin = guarded.client(&guarded.token("default", "admin").await?)?;
     let neighbour = guarded.client(&guarded.token("other", "admin").await?)?;
 
-    let escalation = admin
-        .invite(invitation("default", "eve@example.com", "super_admin"))
-        .await;
+    let escalation = admin.invite(invitation("default", "eve@example.com", "super_admin")).await;
     assert_eq!(cause(escalation), "escalation");
-    let everywhere = admin
-        .invite(invitation("*", "eve@example.com", "standard"))
-        .await;
+    let everywhere = admin.invite(invitation("*", "eve@example.com", "standard")).await;
     assert_eq!(cause(everywhere), "permission_denied");
 
     let ada = join(&guarded, "other", "ada@example.com", "admin").await?;
-    assert_eq!(
-        cause(admin.person("default", "ada@example.com").await),
-        "no_person"
-    );
-    admin
-        .invite(invitation("default", "ada@example.com", "developer"))
-        .await?;
+    assert_eq!(cause(admin.person("default", "ada@example.com").await), "no_person");
+    admin.invite(invitation("default", "ada@example.com", "developer")).await?;
     ada.answer_workspace_invitation("default", true).await?;
-    assert_eq!(
-        admin
-            .person("default", "ada@example.com")
-            .await?
-            .grants
-            .len(),
-        1
-    );
-    assert_eq!(
-        cause(
-            admin
-                .reset_password("default", "ada@example.com", true)
-                .await
-        ),
-        "escalation"
-    );
-    assert_eq!(
-        cause(
-            admin
-                .remove_person("default", "ada@example.com", true)
-                .await
-        ),
-        "escalation"
-    );
-    assert!(
-        !admin
-            .remove_person("default", "ada@example.com", false)
-            .await?
-            .account_deleted
-    );
+    assert_eq!(admin.person("default", "ada@example.com").await?.grants.len(), 1);
+    assert_eq!(cause(admin.reset_password("default", "ada@example.com", true).await), "escalation");
+    assert_eq!(cause(admin.remove_person("default", "ada@example.com", true).await), "escalation");
+    assert!(!admin.remove_person("default", "ada@example.com", false).await?.account_deleted);
     assert_eq!(ada.current_person().await?.grants.len(), 1);
 
     // Bob has a pending invitation to another workspace. A second invitation link would let this administrator claim his account
     // and enter that workspace.
-    let pending = neighbour
-        .invite(invitation("other", "bob@example.com", "admin"))
-        .await?;
+    let pending = neighbour.invite(invitation("other", "bob@example.com", "admin")).await?;
     assert_eq!(
-        cause(
-            admin
-                .invite(invitation("default", "bob@example.com", "standard"))
-                .await
-        ),
+        cause(admin.invite(invitation("default", "bob@example.com", "standard")).await),
         "escalation"
     );
     // The other workspace's administrator may have kept Bob's invitation link, so a new grant must invalidate it.
-    let replaced = root
-        .grant_person("*", "bob@example.com", "super_admin")
-        .await?;
+    let replaced = root.grant_person("*", "bob@example.com", "super_admin").await?;
     assert!(accept(&guarded, &pending.link).await.is_err());
     let bob = guarded.client(&accept(&guarded, &replaced.link).await?)?;
-    assert_eq!(
-        cause(
-            admin
-                .reset_password("default", "bob@example.com", true)
-                .await
-        ),
-        "escalation"
-    );
+    assert_eq!(cause(admin.reset_password("default", "bob@example.com", true).await), "escalation");
 
     // That administrator could also register an account under someone else's address. It must not gain access to this workspace.
-    let squatted = neighbour
-        .invite(invitation("other", "ceo@example.com", "standard"))
-        .await?;
+    let squatted = neighbour.invite(invitation("other", "ceo@example.com", "standard")).await?;
     accept(&guarded, &squatted.link).await?;
-    let refused = admin
-        .invite(invitation("default", "ceo@example.com", "admin"))
-        .await;
+    let refused = admin.invite(invitation("default", "ceo@example.com", "admin")).await;
     assert_eq!(cause(refused), "unconfirmed_email");
     let promote = || root.grant_person("*", "ceo@example.com", "super_admin");
     assert_eq!(cause(promote().await), "unconfirmed_email");
@@ -431,9 +275,7 @@ async fn links_are_emailed_if_the_relay_takes_them() -> Result<()> {
     let guarded = Guarded::start_with(1, setup).await?;
     let admin = guarded.client(&guarded.token("default", "admin").await?)?;
 
-    let invited = admin
-        .invite(invitation("default", "ada@example.com", "standard"))
-        .await?;
+    let invited = admin.invite(invitation("default", "ada@example.com", "standard")).await?;
     assert!(invited.emailed && invited.link.is_empty());
     let mail = relay.got().remove(0);
     assert_eq!(mail.to, "ada@example.com");
@@ -441,14 +283,10 @@ async fn links_are_emailed_if_the_relay_takes_them() -> Result<()> {
     assert!(ada.current_person().await?.email_confirmed);
 
     relay.refuse("ada", "550 5.1.1 no such user");
-    let reset = admin
-        .reset_password("default", "ada@example.com", false)
-        .await?;
+    let reset = admin.reset_password("default", "ada@example.com", false).await?;
     assert!(reset.email_error.contains("550"), "{reset:?}");
     assert_eq!(cause(ada.current_person().await), "session_ended");
-    let old = anonymous(&guarded)?
-        .login(credentials("ada@example.com", PASSWORD))
-        .await;
+    let old = anonymous(&guarded)?.login(credentials("ada@example.com", PASSWORD)).await;
     assert_eq!(cause(old), "wrong_password");
     let ada = guarded.client(&accept(&guarded, &reset.link).await?)?;
     assert!(!ada.current_person().await?.email_confirmed);
@@ -460,50 +298,25 @@ async fn the_cookie_works_only_from_the_console_and_until_it_is_idle() -> Result
     let setup = Setup::default().with_faults();
     let guarded = Guarded::start_with(1, setup).await?;
     let terminal = join(&guarded, "default", "ada@example.com", "standard").await?;
-    let unused = guarded
-        .admin()?
-        .invite(invitation("default", "bob@example.com", "standard"))
-        .await?;
+    let unused =
+        guarded.admin()?.invite(invitation("default", "bob@example.com", "standard")).await?;
     let server = guarded.server();
-    let (http, grpc) = (
-        server.http_address(),
-        server.url().replace("http://", "").parse()?,
-    );
+    let (http, grpc) = (server.http_address(), server.url().replace("http://", "").parse()?);
     let own = "origin: http://localhost\r\n";
 
-    let login = LoginRequest {
-        cookie: true,
-        ..credentials("ada@example.com", PASSWORD)
-    }
-    .encode_to_vec();
-    assert!(
-        from_browser(grpc, "Login", own, &login)
-            .await?
-            .contains("grpc-status: 3")
-    );
+    let login =
+        LoginRequest { cookie: true, ..credentials("ada@example.com", PASSWORD) }.encode_to_vec();
+    assert!(from_browser(grpc, "Login", own, &login).await?.contains("grpc-status: 3"));
     let response = from_browser(http, "Login", own, &login).await?;
-    let set = response
-        .lines()
-        .find_map(|line| line.strip_prefix("set-cookie: "));
-    let (cookie, attributes) = set
-        .and_then(|set| set.split_once("; "))
-        .context("no cookie")?;
-    assert_eq!(
-        attributes,
-        "Max-Age=43200; Path=/; Secure; HttpOnly; SameSite=Lax"
-    );
-    assert_eq!(
-        response.matches("sjc_").count(),
-        1,
-        "scripts must not see the session: {response}"
-    );
+    let set = response.lines().find_map(|line| line.strip_prefix("set-cookie: "));
+    let (cookie, attributes) = set.and_then(|set| set.split_once("; ")).context("no cookie")?;
+    assert_eq!(attributes, "Max-Age=43200; Path=/; Secure; HttpOnly; SameSite=Lax");
+    assert_eq!(response.matches("sjc_").count(), 1, "scripts must not see the session: {response}");
 
     let admits = async |address: SocketAddr, origin: &str| {
         let headers = format!("{origin}cookie: theme=dark; {cookie}\r\n");
         anyhow::Ok(
-            from_browser(address, "GetSelf", &headers, &[])
-                .await?
-                .contains("ada@example.com"),
+            from_browser(address, "GetSelf", &headers, &[]).await?.contains("ada@example.com"),
         )
     };
     assert!(admits(http, own).await?);
@@ -512,30 +325,17 @@ async fn the_cookie_works_only_from_the_console_and_until_it_is_idle() -> Result
     assert!(!admits(http, "origin: http://localhost:8080\r\n").await?);
     let secret = cookie.trim_start_matches("__Host-sojourn=");
     let bearer = format!("authorization: Bearer {secret}\r\n");
-    assert!(
-        from_browser(http, "GetSelf", &bearer, &[])
-            .await?
-            .contains("grpc-status: 16")
-    );
+    assert!(from_browser(http, "GetSelf", &bearer, &[]).await?.contains("grpc-status: 16"));
     let (status, _) = guarded::http(server, "GET /metrics", "", &[("cookie", cookie)], "").await?;
     assert_eq!(status, 401);
 
-    let pass = |minutes: u64| {
-        server
-            .faults()?
-            .clock(micros(Duration::from_secs(minutes * 60)))
-    };
+    let pass = |minutes: u64| server.faults()?.clock(micros(Duration::from_secs(minutes * 60)));
     pass(75)?;
-    until("the idle session's end", WAIT, async || {
-        Ok((!admits(http, own).await?).then_some(()))
-    })
-    .await?;
+    until("the idle session's end", WAIT, async || Ok((!admits(http, own).await?).then_some(())))
+        .await?;
     terminal.current_person().await?;
     pass(8 * 24 * 60)?;
-    until("the token's expiry", WAIT, async || {
-        Ok(terminal.current_person().await.err())
-    })
-    .await?;
+    until("the token's expiry", WAIT, async || Ok(terminal.current_person().await.err())).await?;
     assert_eq!(
         cause(anonymous(&guarded)?.invitation(&code(&unused.link)).await),
         "unknown_invitation"
@@ -557,23 +357,13 @@ async fn without_a_majority_sessions_work_and_a_login_says_why_it_does_not() -> 
     let ada = guarded::connect(&survivor.url(), &token)?;
     assert_eq!(ada.current_person().await?.email, "ada@example.com");
     until("an explanation", WAIT, async || {
-        let refused = service(survivor)?
-            .login(login())
-            .await
-            .err()
-            .context("logged in")?;
-        Ok(refused
-            .message()
-            .contains("nobody can log in")
-            .then_some(()))
+        let refused = service(survivor)?.login(login()).await.err().context("logged in")?;
+        Ok(refused.message().contains("nobody can log in").then_some(()))
     })
     .await?;
 
     guarded.cluster.again(0).await?;
     let client = anonymous(&guarded)?;
-    until("a login", WAIT, async || {
-        Ok(client.login(login()).await.ok())
-    })
-    .await?;
+    until("a login", WAIT, async || Ok(client.login(login()).await.ok())).await?;
     Ok(())
 }

@@ -40,12 +40,7 @@ const PUBLIC: &[&str] = &[
 ];
 
 /// The error reasons that come from the access check rather than from an RPC's handler.
-const REFUSALS: [&str; 4] = [
-    "no_credentials",
-    "permission_denied",
-    "no_workspace",
-    "nodes_only",
-];
+const REFUSALS: [&str; 4] = ["no_credentials", "permission_denied", "no_workspace", "nodes_only"];
 
 struct Rpc {
     path: String,
@@ -108,16 +103,10 @@ fn rpcs() -> Result<Vec<Rpc>> {
         for method in service.method.iter().filter(|_| service.name() != "Echo") {
             let path = format!("/sojourn.v1.{}/{}", service.name(), method.name());
             let module = service.name().to_lowercase();
-            let mut row = rules
-                .iter()
-                .filter(|(key, _)| key.0 == module && key.1 == method.name());
+            let mut row = rules.iter().filter(|(key, _)| key.0 == module && key.1 == method.name());
             let (_, rule) = row.next().with_context(|| format!("{path} has no row"))?;
             let request = in_acme(&messages, method.input_type(), 0).unwrap_or_default();
-            rpcs.push(Rpc {
-                path,
-                rule: rule.to_string(),
-                request: request.into(),
-            });
+            rpcs.push(Rpc { path, rule: rule.to_string(), request: request.into() });
         }
     }
     // Test workspace deletion last, because the other RPCs need the workspace.
@@ -162,20 +151,14 @@ async fn every_row_holds() -> Result<()> {
     let member = guarded.token("acme", "worker").await?;
     let mut tokens = BTreeMap::new();
     for permission in Permission::ALL {
-        let place = if permission.is_cluster_wide() {
-            "*"
-        } else {
-            "acme"
-        };
+        let place = if permission.is_cluster_wide() { "*" } else { "acme" };
         let others = Permission::ALL.iter().filter(|other| *other != permission);
         let others: Vec<_> = others.map(|other| other.name()).collect();
         let with = guarded.token_with(place, &[permission.name()]).await?;
         let without = guarded.token_with("*", &others).await?;
         tokens.insert(permission.name(), (with, without));
     }
-    let grpc = Endpoint::from_shared(guarded.server().url())?
-        .connect()
-        .await?;
+    let grpc = Endpoint::from_shared(guarded.server().url())?.connect().await?;
     let web = Endpoint::from_shared(format!("http://{}", guarded.server().http_address()))?;
     let web = web.connect().await?;
 
@@ -184,10 +167,7 @@ async fn every_row_holds() -> Result<()> {
     let (rpcs, mut failures) = (rpcs()?, Vec::new());
     for rpc in &rpcs {
         let name = rpc.path.trim_start_matches("/sojourn.v1.");
-        ensure!(
-            PUBLIC.contains(&name) == (rpc.rule == "Public"),
-            "update PUBLIC for {name}"
-        );
+        ensure!(PUBLIC.contains(&name) == (rpc.rule == "Public"), "update PUBLIC for {name}");
         let mut cases = match (rpc.rule.as_str(), rpc.permission()) {
             ("Public", _) => vec![("no credentials", &grpc, "", None)],
             ("AnyIdentity", _) => {
@@ -197,12 +177,9 @@ async fn every_row_holds() -> Result<()> {
                     ("another workspace", &grpc, outsider.as_str(), elsewhere),
                 ]
             }
-            ("NodesOnly", _) => vec![(
-                "a client",
-                &grpc,
-                guarded.root.as_str(),
-                denied("nodes_only"),
-            )],
+            ("NodesOnly", _) => {
+                vec![("a client", &grpc, guarded.root.as_str(), denied("nodes_only"))]
+            }
             (_, Some(permission)) => {
                 let (with, without) = &tokens[permission.name()];
                 let elsewhere = match permission.is_cluster_wide() {
@@ -210,12 +187,7 @@ async fn every_row_holds() -> Result<()> {
                     false => denied("no_workspace"),
                 };
                 vec![
-                    (
-                        "all other permissions",
-                        &grpc,
-                        without.as_str(),
-                        denied("permission_denied"),
-                    ),
+                    ("all other permissions", &grpc, without.as_str(), denied("permission_denied")),
                     ("another workspace", &grpc, outsider.as_str(), elsewhere),
                     ("its permission", &grpc, with.as_str(), None),
                 ]
@@ -229,9 +201,8 @@ async fn every_row_holds() -> Result<()> {
         for (case, channel, token, expected) in cases {
             let found = refusal(channel, rpc, token).await?;
             if found.as_ref().map(|(code, why)| (*code, why.as_str())) != expected {
-                failures.push(format!(
-                    "{name} with {case}: expected {expected:?}, found {found:?}"
-                ));
+                failures
+                    .push(format!("{name} with {case}: expected {expected:?}, found {found:?}"));
             }
         }
     }
@@ -272,21 +243,11 @@ async fn a_sender_records_opt_outs_but_cannot_manage_the_list() -> Result<()> {
         file.display()
     );
     for (token, reason) in [(&token, Unsubscribed), (&guarded.root, HardBounce)] {
-        let printed = guarded
-            .ends(token, 0, &Vec::from_iter(import.split(' ')))
-            .await?;
-        ensure!(
-            printed.contains("executions.act") == (reason == Unsubscribed),
-            "{printed}"
-        );
+        let printed = guarded.ends(token, 0, &Vec::from_iter(import.split(' '))).await?;
+        ensure!(printed.contains("executions.act") == (reason == Unsubscribed), "{printed}");
         let listed = admin.suppressions(Default::default()).await?.suppressions;
-        ensure!(
-            listed.len() == 1 && listed[0].reason() == reason,
-            "{listed:?}"
-        );
-        admin
-            .remove_suppression("ann@example.org", None, "test")
-            .await?;
+        ensure!(listed.len() == 1 && listed[0].reason() == reason, "{listed:?}");
+        admin.remove_suppression("ann@example.org", None, "test").await?;
     }
 
     let entry = |address: &str, topic: &str, note: &str, at| v1::Suppression {
@@ -299,28 +260,17 @@ async fn a_sender_records_opt_outs_but_cannot_manage_the_list() -> Result<()> {
     };
     let bo = "+447700900102";
     let hashed = sojourn_engine::erasure::hashed_address("default", bo);
-    for refused in [
-        entry(&hashed, "", "", 1),
-        entry(bo, "news", "", 1),
-        entry(bo, "", "note", 1),
-    ] {
+    for refused in [entry(&hashed, "", "", 1), entry(bo, "news", "", 1), entry(bo, "", "note", 1)] {
         let error = sender.add_opt_outs(vec![refused], "import").await.err();
         says(&format!("{error:?}"), "use Suppressions.Add")?;
     }
-    admin
-        .add_suppressions(vec![entry(bo, "", "by letter", 1)], "test")
-        .await?;
+    admin.add_suppressions(vec![entry(bo, "", "by letter", 1)], "test").await?;
     let quota = ["workspace", "quota", "default", "--signals-per-second", "1"];
     guarded.ends(&guarded.root, 0, &quota).await?;
     let repeated = vec![entry("+44 7700 900102", "", "", 0); 1_000];
     sender.add_opt_outs(repeated.clone(), "import").await?;
-    let list = guarded
-        .ends(&guarded.root, 0, &["suppression", "list", "--json"])
-        .await?;
-    ensure!(
-        list.contains("by letter") && !list.contains("1970-"),
-        "{list}"
-    );
+    let list = guarded.ends(&guarded.root, 0, &["suppression", "list", "--json"]).await?;
+    ensure!(list.contains("by letter") && !list.contains("1970-"), "{list}");
     let hasty = sender.with_deadline(std::time::Duration::from_secs(1));
     ensure!(hasty.add_opt_outs(repeated, "import").await.is_err());
     Ok(())
@@ -334,10 +284,7 @@ async fn every_route_holds() -> Result<()> {
     let outsider = guarded.token("default", "super_admin").await?;
     let event =
         r#"{"specversion":"1.0","id":"1","source":"shop","type":"a.b","customer":"id=ann"}"#;
-    let headers = [
-        ("content-type", "application/cloudevents+json"),
-        ("sojourn-workspace", "acme"),
-    ];
+    let headers = [("content-type", "application/cloudevents+json"), ("sojourn-workspace", "acme")];
     let routes = [
         ("GET /metrics", "*", Permission::MetricsRead, ""),
         ("POST /events", "acme", Permission::SignalsSend, event),
@@ -345,21 +292,15 @@ async fn every_route_holds() -> Result<()> {
     let guarded_routes = REGISTRATIONS.lines().filter(|line| {
         line.contains("(\"/") && line.contains("Rule::") && !line.contains("Rule::Public")
     });
-    ensure!(
-        guarded_routes.count() == routes.len(),
-        "add the new route here"
-    );
+    ensure!(guarded_routes.count() == routes.len(), "add the new route here");
     for (request, place, permission, body) in routes {
         let others = Permission::ALL.iter().filter(|other| **other != permission);
         let others: Vec<_> = others.map(|other| other.name()).collect();
         let without = guarded.token_with("*", &others).await?;
         let with = guarded.token_with(place, &[permission.name()]).await?;
-        for (token, expected) in [
-            ("", 401),
-            (without.as_str(), 403),
-            (outsider.as_str(), 403),
-            (with.as_str(), 200),
-        ] {
+        for (token, expected) in
+            [("", 401), (without.as_str(), 403), (outsider.as_str(), 403), (with.as_str(), 200)]
+        {
             let (status, text) = http(server, request, token, &headers, body).await?;
             ensure!(status == expected, "{request}: expected {expected}: {text}");
             if status == 401 {

@@ -67,9 +67,7 @@ async fn the_audit_trail_and_the_login_throttle_see_the_client_behind_a_trusted_
     let metadata = request.metadata_mut();
     metadata.insert("authorization", format!("Bearer {}", guarded.root).parse()?);
     metadata.insert("x-forwarded-for", "203.0.113.3".parse()?);
-    crate::access::people::service(nodes[1])?
-        .invite(request)
-        .await?;
+    crate::access::people::service(nodes[1])?.invite(request).await?;
 
     let admin = guarded.admin()?;
     let rows = admin.audit(ListAuditRequest::default()).await?.rows;

@@ -25,10 +25,7 @@ async fn errors_and_payloads_hide_customers_from_those_who_cannot_view_them() ->
     run(&format!("endpoint put crm --url {}", api.url)).await?;
     for (name, action) in [
         ("sync", "webhook: { to: crm }"),
-        (
-            "mail",
-            "email: { to: ann@example.org, subject: x, text: x }",
-        ),
+        ("mail", "email: { to: ann@example.org, subject: x, text: x }"),
     ] {
         let text = format!(
             "journey: {name}\nentry: [{{ on: form.sent }}]\nstages: [{{ stage: a, enter: [{{ {action} }}], end: done }}]"
@@ -42,9 +39,7 @@ async fn errors_and_payloads_hide_customers_from_those_who_cannot_view_them() ->
     }
     let least = ["endpoints.read", "signals.define", "cluster.read"];
     let blind = guarded.token_with("*", &least).await?;
-    let reader = guarded
-        .token_with("*", &[&least[..], &["signals.read"]].concat())
-        .await?;
+    let reader = guarded.token_with("*", &[&least[..], &["signals.read"]].concat()).await?;
     for (line, kept) in [
         ("endpoint list", "answered 503"),
         ("cluster status", "refused: 421"),
@@ -56,10 +51,7 @@ async fn errors_and_payloads_hide_customers_from_those_who_cannot_view_them() ->
             let output = guarded::run(&guarded.cluster.commands(), token, &args).await?;
             anyhow::Ok(String::from_utf8(output.stdout)?)
         };
-        until(line, WAIT, async || {
-            Ok(output(&reader).await?.contains(ANN).then_some(()))
-        })
-        .await?;
+        until(line, WAIT, async || Ok(output(&reader).await?.contains(ANN).then_some(()))).await?;
         let shown = output(&blind).await?;
         says(&shown, kept)?;
         ensure!(!shown.contains(ANN), "{shown}");

@@ -16,10 +16,7 @@ async fn status(server: &Server, token: &str) -> Result<u16> {
 }
 
 fn joining(founder: &Server) -> Setup {
-    Setup {
-        join: vec![founder.addresses().peer.to_string()],
-        ..Setup::default()
-    }
+    Setup { join: vec![founder.addresses().peer.to_string()], ..Setup::default() }
 }
 
 /// Adds more entries to the catalog's log than several replication messages can carry.
@@ -48,11 +45,8 @@ async fn a_joining_node_enforces_the_current_rules_from_its_first_response() -> 
         let mut node = Server::new(joining(&founder).env("SOJOURN_ACCESS__ENABLED", enabled))?;
         node.launch()?;
         node.listening().await?;
-        let statuses = tokio::try_join!(
-            status(&node, ""),
-            status(&node, &revoked),
-            status(&node, &root)
-        )?;
+        let statuses =
+            tokio::try_join!(status(&node, ""), status(&node, &revoked), status(&node, &root))?;
         ensure!(statuses == (401, 401, 200), "{enabled}: {statuses:?}");
         joined.push(node);
     }

@@ -31,21 +31,13 @@ async fn a_restricted_workspace_reaches_only_its_allowed_destinations() -> Resul
         ("allowed_name", by_name(&allowed)),
         ("redirecting", format!("http://{redirecting}")),
     ] {
-        bench
-            .run(0, &format!("endpoint put {name} --url {url}"))
-            .await?;
+        bench.run(0, &format!("endpoint put {name} --url {url}")).await?;
     }
     let oauth = format!(
         "auth: {{ oauth2: {{ token_url: '{}', client_id: a, grant: client_credentials }} }}",
         by_name(&other)
     );
-    bench
-        .endpoint(
-            &allowed.url,
-            &oauth,
-            "--credential client_secret=client_secret",
-        )
-        .await?;
+    bench.endpoint(&allowed.url, &oauth, "--credential client_secret=client_secret").await?;
     // This leaves an open connection, which the restricted workspace must not reuse.
     bench.run(0, "endpoint try other_name").await?;
 
@@ -54,49 +46,28 @@ async fn a_restricted_workspace_reaches_only_its_allowed_destinations() -> Resul
          --allow-destination 127.0.0.0/8:{}",
         port(&allowed.url)
     );
-    says(
-        &bench.run(0, &format!("{restrict} --dry-run")).await?,
-        "endpoint other: 127.0.0.1",
-    )?;
-    says(
-        &bench.run(0, "workspace restrict").await?,
-        "allowed destinations  any",
-    )?;
+    says(&bench.run(0, &format!("{restrict} --dry-run")).await?, "endpoint other: 127.0.0.1")?;
+    says(&bench.run(0, "workspace restrict").await?, "allowed destinations  any")?;
     bench.run(0, &restrict).await?;
 
     const REFUSED: &str = "not an allowed destination";
     bench.run(0, "endpoint try allowed_name").await?;
     for endpoint in ["other", "other_name", "api"] {
-        says(
-            &bench.run(1, &format!("endpoint try {endpoint}")).await?,
-            REFUSED,
-        )?;
+        says(&bench.run(1, &format!("endpoint try {endpoint}")).await?, REFUSED)?;
     }
     says(&bench.run(1, "endpoint try redirecting").await?, "< 307")?;
-    says(
-        &bench
-            .run(1, &format!("endpoint put new --url {}", other.url))
-            .await?,
-        REFUSED,
-    )?;
+    says(&bench.run(1, &format!("endpoint put new --url {}", other.url)).await?, REFUSED)?;
 
-    bench
-        .journey("call", "webhook: { to: other, await: it }", "true")
-        .await?;
+    bench.journey("call", "webhook: { to: other, await: it }", "true").await?;
     send(&bench.client, signal("call.go", &customer("ann"), "1")).await?;
-    until(
-        "the webhook is refused",
-        Duration::from_secs(30),
-        async || Ok(bench.timeline("ann").await?.contains(REFUSED).then_some(())),
-    )
+    until("the webhook is refused", Duration::from_secs(30), async || {
+        Ok(bench.timeline("ann").await?.contains(REFUSED).then_some(()))
+    })
     .await?;
     bench.run(0, "alert recipient add --endpoint other").await?;
     says(&bench.run(1, "alert test").await?, REFUSED)?;
 
-    let verify = format!(
-        "by: jwt, given: body.token, jwks: '{}', claims: {{ aud: a }}",
-        other.url
-    );
+    let verify = format!("by: jwt, given: body.token, jwks: '{}', claims: {{ aud: a }}", other.url);
     let document =
         format!("{{ type: '\"a.b\"', customer: {{ id: body.id }}, verify: {{ {verify} }} }}");
     let file = bench.files.write("hook.yaml", &document)?;
@@ -109,13 +80,7 @@ async fn a_restricted_workspace_reaches_only_its_allowed_destinations() -> Resul
 
     // Other workspaces are not affected, and the refused webhook is sent once it is allowed.
     bench
-        .run(
-            0,
-            &format!(
-                "--workspace free endpoint put other --url {}/free",
-                by_name(&other)
-            ),
-        )
+        .run(0, &format!("--workspace free endpoint put other --url {}/free", by_name(&other)))
         .await?;
     bench.run(0, "--workspace free endpoint try other").await?;
     bench.run(0, "workspace restrict --any-destination").await?;
@@ -142,34 +107,20 @@ async fn a_restricted_workspace_sends_email_only_from_its_allowed_senders() -> R
         let file = files.write("template.md", text)?;
         shop.run(&["template", "put", name, &file]).await
     };
-    let set = shop
-        .run(&["workspace", "restrict", "--allow-sender", "shop.example"])
-        .await?;
+    let set = shop.run(&["workspace", "restrict", "--allow-sender", "shop.example"]).await?;
     says(&set, "the default sender shop@example.org is not allowed")?;
 
-    says(
-        &put("frame", "From: news@bank.example\n\n{{ content }}").await?,
-        REFUSED,
-    )?;
-    says(
-        &put("news", "Subject: News\n\nHello").await?,
-        "from shop@example.org",
-    )?;
+    says(&put("frame", "From: news@bank.example\n\n{{ content }}").await?, REFUSED)?;
+    says(&put("news", "Subject: News\n\nHello").await?, "from shop@example.org")?;
     let framed = "From: {{ customer.id }}\nLayout: frame\nSubject: News\n\nHello";
     says(&put("news", framed).await?, "from news@bank.example")?;
     let problems = shop.client.validate(NEWS).await?.problems;
-    says(
-        &format!("{problems:?}"),
-        "emails with the template `news` will fail",
-    )?;
+    says(&format!("{problems:?}"), "emails with the template `news` will fail")?;
     let test = ["template", "test", "news", "--to", "me@example.org"];
     says(&shop.server.commands().ends(1, &test).await?, REFUSED)?;
 
-    let computed = put(
-        "news",
-        "From: Shop <news@{{ customer.brand }}>\nSubject: News\n\nHello",
-    )
-    .await?;
+    let computed =
+        put("news", "From: Shop <news@{{ customer.brand }}>\nSubject: News\n\nHello").await?;
     ensure!(!computed.contains(REFUSED), "{computed}");
     publish(&shop.client, NEWS).await?;
     for (who, brand) in [("ann", "bank.example"), ("bo", "shop.example")] {
@@ -177,17 +128,9 @@ async fn a_restricted_workspace_sends_email_only_from_its_allowed_senders() -> R
         shop.tell("shop.news", who, attributes).await?;
     }
     shop.settled("bo", "news").await?;
-    until(
-        "ann's email is refused",
-        Duration::from_secs(30),
-        async || {
-            Ok(shop
-                .timeline("ann", "news")
-                .await?
-                .contains(REFUSED)
-                .then_some(()))
-        },
-    )
+    until("ann's email is refused", Duration::from_secs(30), async || {
+        Ok(shop.timeline("ann", "news").await?.contains(REFUSED).then_some(()))
+    })
     .await?;
     ensure!(shop.relay.asked() == ["bo@example.org"]);
     Ok(())
@@ -197,19 +140,12 @@ async fn a_restricted_workspace_sends_email_only_from_its_allowed_senders() -> R
 async fn only_a_cluster_administrator_changes_the_restrictions() -> Result<()> {
     let guarded = Guarded::start().await?;
     let admin = guarded.token("default", "admin").await?;
-    let restrict = [
-        "workspace",
-        "restrict",
-        "--clear-destinations",
-        "--allow-sender",
-        "Shop.example",
-    ];
+    let restrict =
+        ["workspace", "restrict", "--clear-destinations", "--allow-sender", "Shop.example"];
     guarded.ends(&guarded.root, 0, &restrict).await?;
     let lift = ["workspace", "restrict", "--any-destination"];
     says(&guarded.ends(&admin, 1, &lift).await?, "cluster.access")?;
-    let updated = guarded
-        .json(&admin, &["workspace", "update", "--title", "Shop"])
-        .await?;
+    let updated = guarded.json(&admin, &["workspace", "update", "--title", "Shop"]).await?;
     ensure!(
         updated["allowed_destinations"] == json!([])
             && updated["allowed_senders"] == json!(["shop.example"])

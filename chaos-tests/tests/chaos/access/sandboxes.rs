@@ -71,9 +71,7 @@ async fn install(client: &Client, url: &str) -> Result<()> {
 }
 
 async fn order(client: &Client, name: &str) -> Result<()> {
-    send(client, signal("shop.ordered", &customer(name), name))
-        .await
-        .map(drop)
+    send(client, signal("shop.ordered", &customer(name), name)).await.map(drop)
 }
 
 /// Waits until a customer's only pending action is the task.
@@ -105,8 +103,7 @@ async fn nothing_leaves_a_sandbox_even_when_a_node_is_killed() -> Result<()> {
     let mut cluster = Cluster::start(3, with_relay(Setup::default(), &relay.url())).await?;
     let (real, cli) = (cluster.client()?, cluster.commands());
     let sandbox = real.with_workspace("rehearsal");
-    cli.ends(0, &["workspace", "create", "rehearsal", "--sandbox"])
-        .await?;
+    cli.ends(0, &["workspace", "create", "rehearsal", "--sandbox"]).await?;
     install(&real, endpoint.url()).await?;
     install(&sandbox, endpoint.url()).await?;
     let (real_calls, leaked_calls) = (worker(&real), worker(&sandbox));
@@ -114,19 +111,12 @@ async fn nothing_leaves_a_sandbox_even_when_a_node_is_killed() -> Result<()> {
     order(&sandbox, "ada").await?;
     settled(&sandbox, "ada").await?;
     let inbox = sandbox.inbox("", 0).await?;
-    ensure!(
-        inbox.sandbox && inbox.messages.len() == OUTGOING,
-        "{inbox:?}"
-    );
+    ensure!(inbox.sandbox && inbox.messages.len() == OUTGOING, "{inbox:?}");
     let messages = inbox.messages.iter();
-    let kinds: BTreeSet<&str> = messages
-        .map(|m| m.request.as_ref().map_or("email", |r| r.kind.as_str()))
-        .collect();
+    let kinds: BTreeSet<&str> =
+        messages.map(|m| m.request.as_ref().map_or("email", |r| r.kind.as_str())).collect();
     let outgoing = ActionKind::ALL.iter().filter(|kind| kind.is_outgoing());
-    ensure!(
-        kinds == outgoing.map(|kind| kind.word()).collect::<BTreeSet<_>>(),
-        "{kinds:?}"
-    );
+    ensure!(kinds == outgoing.map(|kind| kind.word()).collect::<BTreeSet<_>>(), "{kinds:?}");
     for (to, words) in [
         ("ada@", "Subject: Thanks, ada"),
         ("api", "POST /people/ada/notes\n\ncontent=a%20%26%20b"),
@@ -136,17 +126,11 @@ async fn nothing_leaves_a_sandbox_even_when_a_node_is_killed() -> Result<()> {
         let show = ["inbox", "show", &found.id, "--workspace", "rehearsal"];
         says(&cli.ends(0, &show).await?, words)?;
     }
-    let list = cli
-        .ends(0, &["inbox", "list", "--workspace", "rehearsal"])
-        .await?;
+    let list = cli.ends(0, &["inbox", "list", "--workspace", "rehearsal"]).await?;
     says(&list, "rehearsal is a sandbox")?;
-    let preview = PreviewTemplateRequest {
-        text: "Subject: Test\n\nHello".to_owned(),
-        ..Default::default()
-    };
-    let test = sandbox
-        .send_test_email(preview, "staff@example.org")
-        .await?;
+    let preview =
+        PreviewTemplateRequest { text: "Subject: Test\n\nHello".to_owned(), ..Default::default() };
+    let test = sandbox.send_test_email(preview, "staff@example.org").await?;
     ensure!(!test.inbox_id.is_empty(), "{test:?}");
 
     // Kill an owner while actions are pending. The next owner must keep them inside the sandbox too.
@@ -178,31 +162,16 @@ async fn a_sandbox_stays_one_and_forgets_erased_customers() -> Result<()> {
     let mut server = Server::start(Setup::default().many_checkpoints()).await?;
     let (real, cli) = (server.client()?, server.commands());
     let sandbox = real.with_workspace("rehearsal");
-    cli.ends(0, &["workspace", "create", "rehearsal", "--sandbox"])
-        .await?;
+    cli.ends(0, &["workspace", "create", "rehearsal", "--sandbox"]).await?;
     install(&sandbox, endpoint.url()).await?;
     let mistyped = "journey copy everything --workspace rehearsal --to defualt";
-    says(
-        &cli.ends(1, &mistyped.split(' ').collect::<Vec<_>>())
-            .await?,
-        "does not exist",
-    )?;
+    says(&cli.ends(1, &mistyped.split(' ').collect::<Vec<_>>()).await?, "does not exist")?;
     for (name, wanted) in [("rehearsal", false), ("default", true)] {
-        let settings = WorkspaceSettings {
-            sandbox: Some(wanted),
-            ..Default::default()
-        };
+        let settings = WorkspaceSettings { sandbox: Some(wanted), ..Default::default() };
         let refused = real.update_workspace(name, settings, "test").await.err();
-        says(
-            &refused.context("it was changed")?.to_string(),
-            "fixed when a workspace is created",
-        )?;
+        says(&refused.context("it was changed")?.to_string(), "fixed when a workspace is created")?;
     }
-    cli.ends(
-        0,
-        &["workspace", "update", "rehearsal", "--title", "Rehearsal"],
-    )
-    .await?;
+    cli.ends(0, &["workspace", "update", "rehearsal", "--title", "Rehearsal"]).await?;
     server.crash().await?;
 
     for name in ["ada", "bo"] {
@@ -212,17 +181,11 @@ async fn a_sandbox_stays_one_and_forgets_erased_customers() -> Result<()> {
     ensure!(sandbox.inbox("", 0).await?.messages.len() == 2 * OUTGOING);
     let erase = "customer erase id=ada --reason asked --yes --workspace rehearsal";
     cli.ends(0, &erase.split(' ').collect::<Vec<_>>()).await?;
-    until(
-        "only bo's actions are left",
-        Duration::from_secs(30),
-        async || {
-            let left = sandbox.inbox("", 0).await?.messages;
-            let of_bo = left
-                .iter()
-                .filter(|m| m.customer.as_ref().is_some_and(|c| c.value == "bo"));
-            Ok((left.len() == OUTGOING && of_bo.count() == OUTGOING).then_some(()))
-        },
-    )
+    until("only bo's actions are left", Duration::from_secs(30), async || {
+        let left = sandbox.inbox("", 0).await?.messages;
+        let of_bo = left.iter().filter(|m| m.customer.as_ref().is_some_and(|c| c.value == "bo"));
+        Ok((left.len() == OUTGOING && of_bo.count() == OUTGOING).then_some(()))
+    })
     .await?;
     ensure!(endpoint.got().is_empty(), "{:?}", endpoint.got());
     Ok(())
@@ -242,16 +205,8 @@ async fn member(guarded: &Guarded, name: &str, profiles: &[(&str, &str)]) -> Res
     };
     let admin = guarded.admin()?.with_workspace("*");
     admin.create_account(account, "test").await?;
-    let token = admin.create_token(
-        name,
-        "",
-        TokenScope::default(),
-        TokenLifetime::Default,
-        "test",
-    );
-    Ok(guarded
-        .client(&token.await?.secret)?
-        .with_workspace("rehearsal"))
+    let token = admin.create_token(name, "", TokenScope::default(), TokenLifetime::Default, "test");
+    Ok(guarded.client(&token.await?.secret)?.with_workspace("rehearsal"))
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -280,19 +235,11 @@ async fn a_copy_is_a_draft_and_needs_permission_in_both_workspaces() -> Result<(
         ("reader", &[("rehearsal", "admin"), ("default", "viewer")]),
     ] {
         let client = member(&guarded, name, profiles).await?;
-        ensure!(
-            client.copy_journey(request.clone()).await.is_err(),
-            "{name} copied it"
-        );
+        ensure!(client.copy_journey(request.clone()).await.is_err(), "{name} copied it");
     }
     ensure!(real.draft("everything").await?.is_none());
 
-    let both = member(
-        &guarded,
-        "both",
-        &[("rehearsal", "viewer"), ("default", "admin")],
-    )
-    .await?;
+    let both = member(&guarded, "both", &[("rehearsal", "viewer"), ("default", "admin")]).await?;
     for (name, text) in [
         ("brand", "{{ content }}"),
         ("brand.de", "{{ content }}"),
@@ -306,56 +253,23 @@ async fn a_copy_is_a_draft_and_needs_permission_in_both_workspaces() -> Result<(
     ensure!(copied.missing_templates.is_empty(), "{copied:?}");
     ensure!(copied.copied_templates == ["brand", "brand.de", "thanks", "thanks.de"]);
     let draft = real.draft("everything").await?.context("no draft")?;
-    ensure!(
-        draft.text == EVERYTHING && draft.tests == "tests: []\n",
-        "{draft:?}"
-    );
+    ensure!(draft.text == EVERYTHING && draft.tests == "tests: []\n", "{draft:?}");
     ensure!(real.journeys().await?.is_empty());
 
     let changed = EVERYTHING.replace("title: Call", "title: Visit");
     sandbox.publish_version(with_tests(&changed)).await?;
-    real.put_template("thanks", "Subject: Live", None, "test")
-        .await?;
+    real.put_template("thanks", "Subject: Live", None, "test").await?;
     real.delete_template("thanks.de", "test").await?;
-    let copy = [
-        "journey",
-        "copy",
-        "everything",
-        "--workspace",
-        "rehearsal",
-        "--to",
-        "default",
-    ];
+    let copy = ["journey", "copy", "everything", "--workspace", "rehearsal", "--to", "default"];
     says(&guarded.ends(&guarded.root, 1, &copy).await?, "--replace")?;
-    let replaced = guarded
-        .json(&guarded.root, &[&copy[..], &["--replace"]].concat())
-        .await?;
+    let replaced = guarded.json(&guarded.root, &[&copy[..], &["--replace"]].concat()).await?;
     ensure!(replaced["missing_templates"] == json!([]), "{replaced}");
-    ensure!(
-        replaced["kept_templates"] == json!(["thanks", "thanks.de"]),
-        "{replaced}"
-    );
-    ensure!(
-        real.template("thanks")
-            .await?
-            .is_some_and(|t| t.subject == "Live")
-    );
-    both.copy_journey(CopyJourneyRequest {
-        replace: true,
-        replace_templates: true,
-        ..request
-    })
-    .await?;
-    ensure!(
-        real.template("thanks")
-            .await?
-            .is_some_and(|t| t.text == THANKS)
-    );
+    ensure!(replaced["kept_templates"] == json!(["thanks", "thanks.de"]), "{replaced}");
+    ensure!(real.template("thanks").await?.is_some_and(|t| t.subject == "Live"));
+    both.copy_journey(CopyJourneyRequest { replace: true, replace_templates: true, ..request })
+        .await?;
+    ensure!(real.template("thanks").await?.is_some_and(|t| t.text == THANKS));
     ensure!(real.template_history("thanks").await?[1].subject == "Live");
-    ensure!(
-        real.draft("everything")
-            .await?
-            .is_some_and(|draft| draft.text == changed)
-    );
+    ensure!(real.draft("everything").await?.is_some_and(|draft| draft.text == changed));
     Ok(())
 }

@@ -29,8 +29,7 @@ stages:
   - { stage: done, end: converted }";
 
 async fn run(cli: &Cli, code: i32, command: &str) -> Result<String> {
-    cli.ends(code, &Vec::from_iter(command.split_whitespace()))
-        .await
+    cli.ends(code, &Vec::from_iter(command.split_whitespace())).await
 }
 
 /// Runs `secret set` with a value on standard input.
@@ -60,9 +59,7 @@ async fn deliver(url: &str, secret: &str) -> Result<u16> {
     let body = r#"{"id":"ada"}"#;
     let mac = hmac_sha256(secret.as_bytes(), body.as_bytes());
     let signature = mac.map(|byte| format!("{byte:02x}")).concat();
-    Ok(http::post(url, &[("x-mac", &signature)], body)
-        .await?
-        .status)
+    Ok(http::post(url, &[("x-mac", &signature)], body).await?.status)
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -91,10 +88,7 @@ async fn stored_secrets_are_used_and_survive_a_rotation_but_are_never_revealed()
     says(&set(&cli, 1, "token", &token).await?, "lacks the key")?;
     write_keys(OLD_KEY, OLD_KEY)?;
     says(&set(&cli, 1, MARKER, &token).await?, "lowercase")?;
-    says(
-        &set(&cli, 1, "token", &MARKER.repeat(2_000)).await?,
-        "at most",
-    )?;
+    says(&set(&cli, 1, "token", &MARKER.repeat(2_000)).await?, "at most")?;
     says(&set(&cli, 1, "token", "  \n").await?, "blank")?;
 
     // An endpoint can refer to a secret that is not set yet. Its requests wait until it is.
@@ -104,10 +98,7 @@ async fn stored_secrets_are_used_and_survive_a_rotation_but_are_never_revealed()
          --backoff-first 20ms --backoff-max 100ms --breaker-failures 100000",
         api.url
     );
-    says(
-        &run(&cli, 0, &put).await?,
-        "the secret token has not been set",
-    )?;
+    says(&run(&cli, 0, &put).await?, "the secret token has not been set")?;
     let hook = "hook put shop --type shop.paid --customer id=/id --hmac x-mac --secret-file secret:sender --json";
     let hook = cli::json(&cli.run(hook.split(' ')).await?)?;
     let url = hook["address"].as_str().context("no address")?;
@@ -165,11 +156,7 @@ async fn stored_secrets_are_used_and_survive_a_rotation_but_are_never_revealed()
     call("cyd").await?;
     let requests = api.until("POST", 3).await?;
     ensure!(requests[1..].iter().all(|r| r.header("x-key") == new_token));
-    ensure!(
-        requests
-            .iter()
-            .all(|r| !r.header("webhook-signature").is_empty())
-    );
+    ensure!(requests.iter().all(|r| !r.header("webhook-signature").is_empty()));
     delivery_gets(&sender, 200).await?;
 
     // Pulled definition files contain the names of secrets, but not their values.
@@ -213,18 +200,12 @@ async fn a_stored_secret_gives_no_access_to_the_servers_own() -> Result<()> {
     let cli = guarded.cluster.commands().with_token(admin.clone());
     says(&set(&cli, 1, "token", MARKER).await?, "secrets.key_file")?;
     says(&run(&cli, 0, "secret list").await?, "secrets.key_file")?;
-    says(
-        &set(&cli, 1, "token --cluster", MARKER).await?,
-        "cluster.access",
-    )?;
+    says(&set(&cli, 1, "token --cluster", MARKER).await?, "cluster.access")?;
 
     let api = MockApi::start(|_| (200, Value::Null)).await?;
     let put = format!("endpoint put api --url {} --secret-file", api.url);
     run(&cli, 0, &format!("{put} secret:signing")).await?;
-    says(
-        &run(&cli, 1, &format!("{put} secret:../x")).await?,
-        "lowercase",
-    )?;
+    says(&run(&cli, 1, &format!("{put} secret:../x")).await?, "lowercase")?;
     let request = serde_json::json!({ "endpoint": {
         "name": "api", "url": api.url, "secret_env": "OPERATORS_KEY", "secret_file": "secret:other",
     } });

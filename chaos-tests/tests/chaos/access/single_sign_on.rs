@@ -40,37 +40,18 @@ impl Provider {
         let mut errors = process.stderr.take().context("no stderr")?;
         tokio::spawn(async move { tokio::io::copy(&mut errors, &mut tokio::io::stderr()).await });
         let mut lines = BufReader::new(process.stdout.as_mut().context("no output")?).lines();
-        let issuer = lines
-            .next_line()
-            .await?
-            .context("the provider did not start")?;
-        Ok(Some(Provider {
-            issuer,
-            _process: process,
-        }))
+        let issuer = lines.next_line().await?.context("the provider did not start")?;
+        Ok(Some(Provider { issuer, _process: process }))
     }
 
     /// Logs in at the provider with these claims, and returns what the browser would then send to Sojourn.
     async fn authorize(&self, guarded: &Guarded, claims: Value) -> Result<FinishLoginRequest> {
-        http::post(
-            &format!("{}/test/account", self.issuer),
-            &[],
-            &claims.to_string(),
-        )
-        .await?;
-        let begin = BeginLoginRequest {
-            provider: "corp".to_owned(),
-        };
-        let begun = service(guarded.cluster.node(0))?
-            .begin_login(patient(begin))
-            .await?
-            .into_inner();
-        let back = http::post(&format!("{}/test/visit", self.issuer), &[], &begun.url)
-            .await?
-            .body;
-        let query = back
-            .strip_prefix(&format!("{REDIRECT_URL}?"))
-            .with_context(|| back.clone())?;
+        http::post(&format!("{}/test/account", self.issuer), &[], &claims.to_string()).await?;
+        let begin = BeginLoginRequest { provider: "corp".to_owned() };
+        let begun =
+            service(guarded.cluster.node(0))?.begin_login(patient(begin)).await?.into_inner();
+        let back = http::post(&format!("{}/test/visit", self.issuer), &[], &begun.url).await?.body;
+        let query = back.strip_prefix(&format!("{REDIRECT_URL}?")).with_context(|| back.clone())?;
         let parameter = |name: &str| {
             let value = query.split('&').find_map(|pair| pair.strip_prefix(name));
             value.map(str::to_owned).with_context(|| back.clone())
@@ -96,28 +77,20 @@ fn patient<T>(message: T) -> tonic::Request<T> {
 }
 
 async fn finish(guarded: &Guarded, request: FinishLoginRequest) -> Result<LoginResponse> {
-    let finished = service(guarded.cluster.node(1))?
-        .finish_login(patient(request))
-        .await;
+    let finished = service(guarded.cluster.node(1))?.finish_login(patient(request)).await;
     Ok(finished?.into_inner())
 }
 
 #[track_caller]
 fn assert_refused(login: Result<LoginResponse>, why: &str) {
     let error = login.err().map(|error| format!("{error:#}"));
-    assert!(
-        error.as_ref().is_some_and(|text| text.contains(why)),
-        "{error:?}"
-    );
+    assert!(error.as_ref().is_some_and(|text| text.contains(why)), "{error:?}");
 }
 
 /// A person's ID, address and grants.
 fn summary(session: &LoginResponse) -> (u64, String, Vec<String>) {
     let person = session.person.clone().unwrap_or_default();
-    let grants = person
-        .grants
-        .iter()
-        .map(|g| format!("{} in {}", g.profile, g.workspace));
+    let grants = person.grants.iter().map(|g| format!("{} in {}", g.profile, g.workspace));
     (person.id, person.email.clone(), grants.collect())
 }
 
@@ -134,38 +107,17 @@ async fn people_follow_their_provider_through_changes_of_address_and_groups() ->
             "provider put corp --issuer {} --client-id sojourn --scope groups --redirect-url {REDIRECT_URL} {more}",
             provider.issuer
         );
-        guarded
-            .ends(&guarded.root, exit, &command.split(' ').collect::<Vec<_>>())
-            .await
+        guarded.ends(&guarded.root, exit, &command.split(' ').collect::<Vec<_>>()).await
     };
-    assert!(
-        put(1, "--secret-env MISSING")
-            .await?
-            .contains("MISSING is not set")
-    );
-    assert!(
-        put(1, "--rule groups=it:*:super_admin")
-            .await?
-            .contains("permissions of admin")
-    );
+    assert!(put(1, "--secret-env MISSING").await?.contains("MISSING is not set"));
+    assert!(put(1, "--rule groups=it:*:super_admin").await?.contains("permissions of admin"));
     let rules = "--rule groups=marketing:default:standard --rule groups=leads:default:admin --rule realm.roles=dev:other:developer";
-    assert!(
-        !put(0, &format!("--secret-env CORP_SECRET {rules}"))
-            .await?
-            .contains("s3cret")
-    );
+    assert!(!put(0, &format!("--secret-env CORP_SECRET {rules}")).await?.contains("s3cret"));
 
     let ada = |email: &str, groups: &[&str]| json!({ "sub": "u1", "email": email, "name": "Ada", "groups": groups });
-    assert_refused(
-        provider
-            .login(&guarded, ada("ada@example.com", &["sales"]))
-            .await,
-        "no access",
-    );
+    assert_refused(provider.login(&guarded, ada("ada@example.com", &["sales"])).await, "no access");
     assert!(root.people("*").await?.is_empty());
-    let first = provider
-        .login(&guarded, ada("ada@example.com", &["marketing"]))
-        .await?;
+    let first = provider.login(&guarded, ada("ada@example.com", &["marketing"])).await?;
     let (id, email, grants) = summary(&first);
     assert_eq!(
         (email.as_str(), grants),
@@ -183,10 +135,7 @@ async fn people_follow_their_provider_through_changes_of_address_and_groups() ->
 
     // A matching or unverified email address is not enough to get into an account.
     let impostor = json!({ "sub": "u2", "email": "lovelace@example.com", "groups": ["marketing"] });
-    assert_refused(
-        provider.login(&guarded, impostor).await,
-        "already has an account",
-    );
+    assert_refused(provider.login(&guarded, impostor).await, "already has an account");
     let unverified = json!({ "sub": "u2", "email": "ceo@example.com", "email_verified": false, "groups": ["leads"] });
     assert_refused(provider.login(&guarded, unverified).await, "verified email");
 
@@ -196,44 +145,21 @@ async fn people_follow_their_provider_through_changes_of_address_and_groups() ->
         provider.authorize(&guarded, claims()).await?,
         provider.authorize(&guarded, claims()).await?,
     );
-    let forged = FinishLoginRequest {
-        secret: own.secret.clone(),
-        ..foreign.clone()
-    };
-    assert_refused(
-        finish(&guarded, forged).await,
-        "not started in this browser",
-    );
-    let injected = FinishLoginRequest {
-        code: foreign.code,
-        ..own.clone()
-    };
+    let forged = FinishLoginRequest { secret: own.secret.clone(), ..foreign.clone() };
+    assert_refused(finish(&guarded, forged).await, "not started in this browser");
+    let injected = FinishLoginRequest { code: foreign.code, ..own.clone() };
     assert_refused(finish(&guarded, injected).await, "did not confirm");
     finish(&guarded, own.clone()).await?;
     assert_refused(finish(&guarded, own).await, "did not confirm");
 
-    assert_refused(
-        provider
-            .login(&guarded, ada("lovelace@example.com", &[]))
-            .await,
-        "no access",
-    );
+    assert_refused(provider.login(&guarded, ada("lovelace@example.com", &[])).await, "no access");
     assert!(session.current_person().await.is_err());
 
     // An invitation can grant `super_admin`, which the provider's group rules cannot. Later logins must keep that grant.
-    let invited = root
-        .invite(invitation("*", "kim@example.com", "super_admin"))
-        .await?;
+    let invited = root.invite(invitation("*", "kim@example.com", "super_admin")).await?;
     let kim = json!({ "sub": "u3", "email": "kim@example.com" });
     let request = provider.authorize(&guarded, kim.clone()).await?;
-    finish(
-        &guarded,
-        FinishLoginRequest {
-            invitation: code(&invited.link),
-            ..request
-        },
-    )
-    .await?;
+    finish(&guarded, FinishLoginRequest { invitation: code(&invited.link), ..request }).await?;
     let kim = provider.login(&guarded, kim).await?;
     assert_eq!(summary(&kim).2, ["super_admin in *"]);
 

@@ -86,9 +86,7 @@ async fn both_ports_require_tls_and_pick_up_new_certificates() -> Result<()> {
     says(&body, "https://")?;
     let plain = server.commands().ends(1, &["journey", "list"]).await?;
     says(&plain, "requires TLS")?;
-    let untrusted = Cli::of(https(&server))
-        .ends(4, &["journey", "list"])
-        .await?;
+    let untrusted = Cli::of(https(&server)).ends(4, &["journey", "list"]).await?;
     says(&untrusted, "SOJOURN_CA")?;
 
     std::fs::write(&files.cert, "not a certificate")?;
@@ -101,10 +99,8 @@ async fn both_ports_require_tls_and_pick_up_new_certificates() -> Result<()> {
     let renewed = next.issue(&grpc.ip().to_string())?;
     std::fs::copy(&renewed.key, &files.key)?;
     std::fs::copy(&renewed.cert, &files.cert)?;
-    until("the new certificate is served", WITHIN, async || {
-        Ok(connect(&server, &next).await.ok())
-    })
-    .await?;
+    until("the new certificate is served", WITHIN, async || Ok(connect(&server, &next).await.ok()))
+        .await?;
     let metrics = curl(&next, "--http2", http, "/metrics").await?;
     assert_eq!(metric(&metrics, "sojourn_tls_reloads_total")?, 1.0);
     assert!(metric(&metrics, "sojourn_tls_expiry_timestamp_seconds")? > 0.0);
@@ -119,18 +115,12 @@ async fn a_cluster_switches_to_tls_one_node_at_a_time() -> Result<()> {
     let files = ca.issue(&addresses.grpc.ip().to_string())?;
     let config = ca.pem().with_file_name("sojourn.toml");
     std::fs::write(&config, "")?;
-    let setup = Setup {
-        addresses: Some(addresses),
-        ..Setup::default()
-    };
+    let setup = Setup { addresses: Some(addresses), ..Setup::default() };
     let mut cluster = Cluster::start(2, setup.env("SOJOURN_CONFIG", &text(&config))).await?;
     let plain = cluster.client()?;
     publish(&plain, JOURNEY).await?;
     let refused = connect(cluster.node(0), &ca).await.err();
-    says(
-        refused.context("it connected")?.message(),
-        "does not use TLS",
-    )?;
+    says(refused.context("it connected")?.message(), "does not use TLS")?;
 
     let identity = format!("cert = {:?}, key = {:?}", files.cert, files.key);
     for peer_plain in [true, false] {
@@ -269,15 +259,7 @@ async fn the_public_port_serves_only_intake_and_email_links() -> Result<()> {
     let setup = Setup::default().env("SOJOURN_LISTEN__PUBLIC", "127.0.0.1:0");
     let server = Server::start(setup).await?;
     publish(&server.client()?, JOURNEY).await?;
-    let put = [
-        "hook",
-        "put",
-        "shop",
-        "--type",
-        "web.signup",
-        "--customer",
-        "id=/id",
-    ];
+    let put = ["hook", "put", "shop", "--type", "web.signup", "--customer", "id=/id"];
     let printed = server.commands().ends(0, &put).await?;
     let mut words = printed.split_whitespace();
     let url = words.find(|word| word.contains("/hooks/"));
@@ -377,10 +359,7 @@ async fn an_expired_authority_degrades_the_status_although_the_nodes_certificate
     let authority = Authority::until("old", 2020)?;
     let addresses = Addresses::free();
     let files = authority.issue(&addresses.peer.ip().to_string())?;
-    let setup = Setup {
-        addresses: Some(addresses),
-        ..Setup::default()
-    };
+    let setup = Setup { addresses: Some(addresses), ..Setup::default() };
     let setup = setup
         .env("SOJOURN_CLUSTER__NAME", "oslo")
         .env("SOJOURN_LISTEN__PEER_TLS__CERT", &text(&files.cert))
@@ -389,13 +368,8 @@ async fn an_expired_authority_degrades_the_status_although_the_nodes_certificate
     let server = Server::start(setup).await?;
 
     let status = crate::cluster::health::reports(&server, 1, &["certificate"]).await?;
-    says(
-        &status,
-        "a CA certificate of node 1 (oslo) expired on 2020-01-01",
-    )?;
-    let expiry = server
-        .gauge("sojourn_tls_ca_expiry_timestamp_seconds")
-        .await?;
+    says(&status, "a CA certificate of node 1 (oslo) expired on 2020-01-01")?;
+    let expiry = server.gauge("sojourn_tls_ca_expiry_timestamp_seconds").await?;
     assert_eq!(expiry, 1_577_836_800);
     Ok(())
 }

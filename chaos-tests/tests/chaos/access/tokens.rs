@@ -68,48 +68,26 @@ async fn an_application_sends_only_its_own_sources_and_only_while_it_is_enabled(
     send(&till, from("till", "3")).await?;
     rejection(&till, from("shop", "4")).await?;
     let error = execution(&till, &ann, "order").await.err();
-    says(
-        &error.context("it was read")?.to_string(),
-        "this token is restricted",
-    )?;
-    for wider in [
-        "--source crm",
-        "--permission journeys.read",
-        "--only-workspace acme",
-    ] {
+    says(&error.context("it was read")?.to_string(), "this token is restricted")?;
+    for wider in ["--source crm", "--permission journeys.read", "--only-workspace acme"] {
         let command = format!("token new shop {wider}");
-        says(
-            &guarded.ends(root, 1, &words(&command)).await?,
-            "service account shop",
-        )?;
+        says(&guarded.ends(root, 1, &words(&command)).await?, "service account shop")?;
     }
 
-    guarded
-        .ends(root, 0, &words("account disable shop"))
-        .await?;
-    says(
-        lockout(&shop, from("shop", "5")).await?.message(),
-        "is disabled",
-    )?;
+    guarded.ends(root, 0, &words("account disable shop")).await?;
+    says(lockout(&shop, from("shop", "5")).await?.message(), "is disabled")?;
     guarded.ends(root, 0, &words("account enable shop")).await?;
     ensure!(!send(&shop, from("shop", "5")).await?.duplicate);
 
     until("the use is recorded", WHOLE, async || {
         let tokens = guarded.admin()?.tokens(Some("shop")).await?;
-        Ok(tokens
-            .iter()
-            .all(|t| t.last_used_at.is_some())
-            .then_some(()))
+        Ok(tokens.iter().all(|t| t.last_used_at.is_some()).then_some(()))
     })
     .await?;
     let listed = guarded.ends(root, 0, &words("token list --json")).await?;
     ensure!(listed.contains(&token[..16]) && !listed.contains(&token[16..]));
     guarded.ends(root, 0, &words("account delete shop")).await?;
-    ensure!(
-        lockout(&shop, from("shop", "6"))
-            .await?
-            .is_unauthenticated()
-    );
+    ensure!(lockout(&shop, from("shop", "6")).await?.is_unauthenticated());
     ensure!(!send(&guarded.admin()?, from("shop", "6")).await?.duplicate);
     Ok(())
 }
@@ -120,13 +98,7 @@ async fn a_sender_can_import_history_but_cannot_read_customers() -> Result<()> {
     guarded.workspace("acme").await?;
     let root = guarded.root.as_str();
     publish(&guarded.admin()?, ORDER).await?;
-    guarded
-        .ends(
-            root,
-            0,
-            &words("account create shop --profile sender --source shop"),
-        )
-        .await?;
+    guarded.ends(root, 0, &words("account create shop --profile sender --source shop")).await?;
     let token = token_from(&guarded, root, "token new shop").await?;
     let file = guarded.server().scratch().join("orders.csv");
     std::fs::write(&file, "id,type,time\nann,o.placed,2020-01-01T00:00:00Z\n")?;
@@ -136,15 +108,9 @@ async fn a_sender_can_import_history_but_cannot_read_customers() -> Result<()> {
     guarded.ends(&token, 0, &import).await?;
     execution(&guarded.admin()?, &customer("ann"), "order").await?;
 
-    let text = guarded
-        .ends(&token, 1, &words("customer show id=ann"))
-        .await?;
+    let text = guarded.ends(&token, 1, &words("customer show id=ann")).await?;
     says(&text, "executions.read")?;
-    let elsewhere = guarded
-        .client(&token)?
-        .with_workspace("acme")
-        .identity()
-        .await;
+    let elsewhere = guarded.client(&token)?.with_workspace("acme").identity().await;
     ensure!(elsewhere.is_err_and(|error| error.cause() == "no_workspace"));
     let typo = words("account create typo --cluster --profile acne:viewer");
     says(&guarded.ends(root, 1, &typo).await?, "does not exist")
@@ -156,17 +122,12 @@ async fn cloud_events_get_the_workspace_and_source_of_their_token() -> Result<()
     guarded.workspace("acme").await?;
     let acme = guarded.admin()?.with_workspace("acme");
     publish(&acme, ORDER).await?;
-    let (shop, crm) = (
-        new_token(&acme, "shop", "sender").await?,
-        new_token(&acme, "crm", "sender").await?,
-    );
+    let (shop, crm) =
+        (new_token(&acme, "shop", "sender").await?, new_token(&acme, "crm", "sender").await?);
     let headers = [("content-type", "application/cloudevents+json")];
-    for (token, source, duplicate) in [
-        (&shop, "web", false),
-        (&shop, "web", true),
-        (&shop, "app", false),
-        (&crm, "web", false),
-    ] {
+    for (token, source, duplicate) in
+        [(&shop, "web", false), (&shop, "web", true), (&shop, "app", false), (&crm, "web", false)]
+    {
         let event = serde_json::json!({
             "specversion": "1.0", "id": "1", "source": source, "type": "o.placed", "customer": "id=ann",
         });
@@ -186,16 +147,8 @@ async fn nobody_can_hand_out_or_take_away_more_than_they_have() -> Result<()> {
     let permissions = ["members.read", "members.write", "signals.send"];
     let clerk = guarded.token_with("default", &permissions).await?;
     let boss = new_token(&guarded.admin()?, "boss", "admin").await?;
-    guarded
-        .ends(&clerk, 0, &words("account create shop --profile sender"))
-        .await?;
-    guarded
-        .ends(
-            &clerk,
-            0,
-            &words("profile put mine --permission signals.send"),
-        )
-        .await?;
+    guarded.ends(&clerk, 0, &words("account create shop --profile sender")).await?;
+    guarded.ends(&clerk, 0, &words("profile put mine --permission signals.send")).await?;
     for command in [
         "account create spy --profile viewer",
         "account update shop --profile admin",
@@ -211,65 +164,28 @@ async fn nobody_can_hand_out_or_take_away_more_than_they_have() -> Result<()> {
         says(&text, "exceeds your own")?;
     }
     for (command, refusal) in [
-        (
-            "account create spy --profile super_admin",
-            "workspace.delete",
-        ),
-        (
-            "account create spy --profile acme:admin",
-            "cannot have access to acme",
-        ),
-        (
-            "account create spy --profile admin --cluster",
-            "lacks the permission",
-        ),
-        (
-            "account list --workspace acme",
-            "does not exist, or you do not have access",
-        ),
-        (
-            "account list --workspace nowhere",
-            "does not exist, or you do not have access",
-        ),
-        (
-            &format!("token revoke {}", &root[..16]),
-            "there is no token",
-        ),
-        (
-            "profile put mine --permission cluster.read",
-            "cluster-wide profile",
-        ),
+        ("account create spy --profile super_admin", "workspace.delete"),
+        ("account create spy --profile acme:admin", "cannot have access to acme"),
+        ("account create spy --profile admin --cluster", "lacks the permission"),
+        ("account list --workspace acme", "does not exist, or you do not have access"),
+        ("account list --workspace nowhere", "does not exist, or you do not have access"),
+        (&format!("token revoke {}", &root[..16]), "there is no token"),
+        ("profile put mine --permission cluster.read", "cluster-wide profile"),
         ("profile put admin --permission signals.send", "built-in"),
-        (
-            "profile put mine --permission everything",
-            "there is no permission",
-        ),
+        ("profile put mine --permission everything", "there is no permission"),
     ] {
         says(&guarded.ends(&boss, 1, &words(command)).await?, refusal)?;
     }
-    guarded
-        .ends(&boss, 0, &words("account update shop --profile mine"))
-        .await?;
-    says(
-        &guarded
-            .ends(&boss, 1, &words("profile delete mine"))
-            .await?,
-        "shop still has",
-    )?;
+    guarded.ends(&boss, 0, &words("account update shop --profile mine")).await?;
+    says(&guarded.ends(&boss, 1, &words("profile delete mine")).await?, "shop still has")?;
 
-    for command in [
-        "delete root",
-        "disable root",
-        "update root --profile operator",
-    ] {
+    for command in ["delete root", "disable root", "update root --profile operator"] {
         let command = format!("account {command} --cluster");
         let text = guarded.ends(root, 1, &words(&command)).await?;
         says(&text, "last super administrator")?;
     }
     let successor = guarded.token("*", "super_admin").await?;
-    guarded
-        .ends(&successor, 0, &words("account delete root --cluster"))
-        .await?;
+    guarded.ends(&successor, 0, &words("account delete root --cluster")).await?;
     says(&guarded.ends(root, 1, &["whoami"]).await?, "revoked")
 }
 
@@ -284,30 +200,19 @@ async fn a_token_expires_with_its_streams_and_rotation_never_extends_it() -> Res
     let new = token_from(&guarded, root, &rotate).await?;
     ensure!(expires.is_some() && guarded.client(&old)?.who_am_i().await?.expires_at == expires);
     ensure!(guarded.client(&new)?.who_am_i().await?.expires_at.is_none());
-    says(
-        &guarded.ends(root, 1, &words(&rotate)).await?,
-        "already been replaced",
-    )?;
+    says(&guarded.ends(root, 1, &words(&rotate)).await?, "already been replaced")?;
 
     let mut service =
         wire::executions_client::ExecutionsClient::connect(guarded.server().url()).await?;
     let mut request = Request::new(wire::WatchRequest::default());
-    request
-        .metadata_mut()
-        .insert("authorization", format!("Bearer {new}").parse()?);
+    request.metadata_mut().insert("authorization", format!("Bearer {new}").parse()?);
     let watch = service.watch(request).await?.into_inner();
     let rotate = format!("token rotate {} --overlap 2s", &new[..16]);
     token_from(&guarded, root, &rotate).await?;
     let ended = tokio::time::timeout(WHOLE, watch.try_collect::<Vec<_>>()).await?;
     says(ended.err().context("no error")?.message(), "expired")?;
-    says(
-        &guarded.ends(&new, 1, &["whoami"]).await?,
-        "sojourn token rotate",
-    )?;
-    says(
-        &guarded.ends(&old[..50], 1, &["whoami"]).await?,
-        "incomplete",
-    )
+    says(&guarded.ends(&new, 1, &["whoami"]).await?, "sojourn token rotate")?;
+    says(&guarded.ends(&old[..50], 1, &["whoami"]).await?, "incomplete")
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -323,33 +228,21 @@ async fn ids_and_page_tokens_of_one_workspace_find_nothing_in_another() -> Resul
         send(&acme, signal("o.placed", &customer(name), "placed")).await?;
     }
     let id = execution(&acme, &ann, "order").await?.id;
-    let task = until("a task exists", WHOLE, async || {
-        Ok(acme.tasks("", "", 10).await?.tasks.pop())
-    });
+    let task =
+        until("a task exists", WHOLE, async || Ok(acme.tasks("", "", 10).await?.tasks.pop()));
     let task = task.await?.id;
 
     let (by_id, command) = (ExecutionRef::Id(id.clone()), Command::new("eve", "curious"));
-    let timeline = Box::pin(other.timeline(by_id.clone(), Read::default()))
-        .next()
-        .await;
+    let timeline = Box::pin(other.timeline(by_id.clone(), Read::default())).next().await;
     for (what, error) in [
         ("get", other.get(&by_id, Read::default()).await.err()),
         ("why", other.why(&by_id, Read::default()).await.err()),
         ("timeline", timeline.context("no result")?.err()),
         ("hold", other.hold(&by_id, &command).await.err()),
-        (
-            "claim",
-            other.claim_task(&task, "eve", &command).await.err(),
-        ),
-        (
-            "receipt",
-            other.receipt(&ann, "story", "placed").await.err(),
-        ),
+        ("claim", other.claim_task(&task, "eve", &command).await.err()),
+        ("receipt", other.receipt(&ann, "story", "placed").await.err()),
     ] {
-        ensure!(
-            error.as_ref().map(Error::code) == Some(Code::NotFound),
-            "{what}: {error:?}"
-        );
+        ensure!(error.as_ref().map(Error::code) == Some(Code::NotFound), "{what}: {error:?}");
     }
     ensure!(other.tasks("", "", 10).await?.tasks.is_empty());
 
@@ -358,9 +251,7 @@ async fn ids_and_page_tokens_of_one_workspace_find_nothing_in_another() -> Resul
     let with = |token: &str| {
         let header: tonic::metadata::AsciiMetadataValue = format!("Bearer {token}").parse()?;
         anyhow::Ok(move |mut request: Request<()>| {
-            request
-                .metadata_mut()
-                .insert("authorization", header.clone());
+            request.metadata_mut().insert("authorization", header.clone());
             Ok::<_, tonic::Status>(request)
         })
     };
@@ -370,44 +261,24 @@ async fn ids_and_page_tokens_of_one_workspace_find_nothing_in_another() -> Resul
         page_size: 1,
         ..Default::default()
     };
-    let first = executions(channel.clone(), with(&guarded.root)?)
-        .list(request.clone())
-        .await?;
+    let first = executions(channel.clone(), with(&guarded.root)?).list(request.clone()).await?;
     request.page_token = first.into_inner().next_page_token;
     request.workspace = String::new();
     ensure!(!request.page_token.is_empty());
-    let next = executions(channel.clone(), with(&outsider)?)
-        .list(request)
-        .await;
-    says(
-        next.err().context("the page token was accepted")?.message(),
-        "page_token",
-    )?;
+    let next = executions(channel.clone(), with(&outsider)?).list(request).await;
+    says(next.err().context("the page token was accepted")?.message(), "page_token")?;
 
     let workers = wire::workers_client::WorkersClient::with_interceptor;
-    let mut take = wire::TakeCallsRequest {
-        names: vec!["score".into()],
-        ..Default::default()
-    };
+    let mut take = wire::TakeCallsRequest { names: vec!["score".into()], ..Default::default() };
     let mut foreign = workers(channel.clone(), with(&outsider)?);
-    ensure!(
-        foreign
-            .take(take.clone())
-            .await?
-            .into_inner()
-            .calls
-            .is_empty()
-    );
+    ensure!(foreign.take(take.clone()).await?.into_inner().calls.is_empty());
     (take.workspace, take.wait_ms) = ("acme".into(), 4_000);
     let taken = workers(channel, with(&guarded.root)?).take(take).await?;
     let result = wire::CallResult {
         id: taken.into_inner().calls.pop().context("no call")?.id,
         what: Some(wire::call_result::What::Done(Default::default())),
     };
-    let settle = wire::SettleCallRequest {
-        result: Some(result),
-        ..Default::default()
-    };
+    let settle = wire::SettleCallRequest { result: Some(result), ..Default::default() };
     ensure!(!foreign.settle(settle).await?.into_inner().accepted);
     Ok(())
 }
@@ -428,10 +299,9 @@ async fn previewing_a_template_for_a_customer_needs_permission_to_read_customers
         request.metadata_mut().insert("authorization", header);
         match service.preview(request).await {
             Ok(_) => ensure!(!denied),
-            Err(status) => ensure!(
-                denied && status.message().contains("executions.read"),
-                "{status}"
-            ),
+            Err(status) => {
+                ensure!(denied && status.message().contains("executions.read"), "{status}")
+            }
         }
     }
     Ok(())

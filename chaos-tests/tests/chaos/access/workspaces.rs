@@ -23,8 +23,7 @@ stages:
 
 /// Runs a command whose arguments contain no spaces.
 async fn run(cli: &Cli, code: i32, command: &str) -> Result<String> {
-    cli.ends(code, &command.split(' ').collect::<Vec<_>>())
-        .await
+    cli.ends(code, &command.split(' ').collect::<Vec<_>>()).await
 }
 
 async fn names(cli: &Cli) -> Result<Vec<Value>> {
@@ -42,10 +41,7 @@ async fn settings_are_validated_and_survive_a_kill() -> Result<()> {
     send(&client.with_workspace("by-signal"), viewed).await?;
     run(&cli, 0, "workspace create acme --title Acme --time-zone europe/amsterdam --company Acme --allow-origin https://old.example").await?;
     ensure!(names(&cli).await? == ["acme", "by-journey", "by-signal", "default"]);
-    says(
-        &run(&cli, 1, "workspace create by-journey").await?,
-        "already exists",
-    )?;
+    says(&run(&cli, 1, "workspace create by-journey").await?, "already exists")?;
 
     run(&cli, 0, "workspace update acme --locale nl-NL --phone 0201234567 --allow-origin HTTPS://Shop.Example:443/ --remove-origin https://old.example").await?;
     for (option, expected) in [
@@ -80,10 +76,7 @@ async fn a_released_data_folder_lists_its_workspaces_before_the_upgrade_is_finis
     let cli = server.commands();
     let before = names(&cli).await?;
     ensure!(before.contains(&json!("default")), "{before:?}");
-    says(
-        &run(&cli, 1, "workspace update --title Old").await?,
-        "feature level 8",
-    )?;
+    says(&run(&cli, 1, "workspace update --title Old").await?, "feature level 8")?;
     run(&cli, 0, "cluster upgrade --finish").await?;
     run(&cli, 0, "workspace update --title Old").await?;
     ensure!(names(&cli).await? == before);
@@ -100,39 +93,24 @@ async fn a_deleted_workspace_stops_at_once_and_can_be_restored_for_30_days() -> 
         send(workspace, signal("trial.started", &ada, "1")).await?;
     }
     says(&run(&cli, 2, "workspace delete acme").await?, "add --yes")?;
-    says(
-        &run(&cli, 1, "workspace delete amce --yes").await?,
-        "does not exist",
-    )?;
-    says(
-        &run(&cli, 1, "workspace delete default --yes").await?,
-        "cannot be deleted",
-    )?;
+    says(&run(&cli, 1, "workspace delete amce --yes").await?, "does not exist")?;
+    says(&run(&cli, 1, "workspace delete default --yes").await?, "cannot be deleted")?;
     run(&cli, 0, "workspace delete acme --yes").await?;
     ensure!(names(&cli).await? == ["default"]);
     let refused = send(&acme, signal("trial.started", &customer("bob"), "2")).await;
     says(&format!("{refused:?}"), "workspace acme has been deleted")?;
-    says(
-        &run(&cli, 1, "--workspace acme journey list").await?,
-        "workspace restore acme",
-    )?;
+    says(&run(&cli, 1, "--workspace acme journey list").await?, "workspace restore acme")?;
 
     server.faults()?.clock(29 * DAY)?;
     until_execution(&client, &ada, "trial", "is over", |e| e.stage == "over").await?;
     let restored_at = now() + 29 * DAY;
     run(&cli, 0, "workspace restore acme").await?;
     let over = until_execution(&acme, &ada, "trial", "is over", |e| e.stage == "over").await?;
-    ensure!(
-        over.entered_at >= restored_at,
-        "the timer fired while the workspace was deleted"
-    );
+    ensure!(over.entered_at >= restored_at, "the timer fired while the workspace was deleted");
 
     run(&cli, 0, "workspace delete acme --yes").await?;
     server.faults()?.clock(60 * DAY)?;
-    says(
-        &run(&cli, 1, "workspace restore acme").await?,
-        "cannot be restored",
-    )?;
+    says(&run(&cli, 1, "workspace restore acme").await?, "cannot be restored")?;
     until("acme is erased", WHOLE, async || {
         let shown = cli.json(&["workspace", "show", "acme"]).await?;
         let receipts = acme.erasures(10, "").await?.erasures;
@@ -145,14 +123,8 @@ async fn a_deleted_workspace_stops_at_once_and_can_be_restored_for_30_days() -> 
         line.starts_with("sojourn_customers{") || line.starts_with("sojourn_customers ")
     });
     let counts = counts.filter_map(|line| line.rsplit(' ').next()?.parse::<u64>().ok());
-    ensure!(
-        counts.sum::<u64>() == 1,
-        "only the other workspace's customer remains"
-    );
-    says(
-        &run(&cli, 1, "workspace create acme").await?,
-        "cannot be reused",
-    )?;
+    ensure!(counts.sum::<u64>() == 1, "only the other workspace's customer remains");
+    says(&run(&cli, 1, "workspace create acme").await?, "cannot be reused")?;
     execution(&client, &ada, "trial").await.map(drop)
 }
 
@@ -170,14 +142,8 @@ async fn a_guarded_cluster_keeps_workspaces_in_use_and_creates_others_only_on_re
     send(&admin.with_workspace("old"), viewed("2")).await?;
 
     let acme = admin.with_workspace("acme");
-    says(
-        &format!("{:?}", send(&acme, viewed("3")).await),
-        "does not exist",
-    )?;
-    says(
-        &format!("{:?}", publish(&acme, TRIAL).await),
-        "does not exist",
-    )?;
+    says(&format!("{:?}", send(&acme, viewed("3")).await), "does not exist")?;
+    says(&format!("{:?}", publish(&acme, TRIAL).await), "does not exist")?;
     guarded.workspace("acme").await?;
     publish(&acme, TRIAL).await?;
 
@@ -193,10 +159,7 @@ async fn a_guarded_cluster_keeps_workspaces_in_use_and_creates_others_only_on_re
         (1, "show old", "does not exist, or you do not have access"),
         (1, "show new", "does not exist, or you do not have access"),
     ] {
-        let args: Vec<&str> = ["workspace"]
-            .into_iter()
-            .chain(command.split(' '))
-            .collect();
+        let args: Vec<&str> = ["workspace"].into_iter().chain(command.split(' ')).collect();
         says(&guarded.ends(&token, code, &args).await?, expected)?;
     }
     Ok(())
@@ -207,19 +170,14 @@ async fn people_beyond_the_quota_are_refused_but_service_accounts_are_not() -> R
     let guarded = Guarded::start().await?;
     guarded.workspace("acme").await?;
     let run = async |code: i32, command: &str| {
-        let args: Vec<&str> = ["--workspace", "acme"]
-            .into_iter()
-            .chain(command.split(' '))
-            .collect();
+        let args: Vec<&str> =
+            ["--workspace", "acme"].into_iter().chain(command.split(' ')).collect();
         guarded.ends(&guarded.root, code, &args).await
     };
     run(0, "workspace quota --people 1").await?;
     run(0, "user invite ada@example.com --profile standard").await?;
     let second = "user invite bob@example.com --profile standard";
-    says(
-        &run(1, second).await?,
-        "has reached its quota of people (1)",
-    )?;
+    says(&run(1, second).await?, "has reached its quota of people (1)")?;
     guarded.token("acme", "sender").await?;
     run(0, "workspace quota --people 2").await?;
     run(0, second).await.map(drop)

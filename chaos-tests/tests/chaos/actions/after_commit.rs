@@ -49,23 +49,16 @@ async fn an_ended_executions_webhook_is_delivered_once_after_reentry() -> Result
     send(&client, signal("g.start", &who, "1")).await?;
     send(&client, signal("g.leave", &who, "2")).await?;
     send(&client, signal("g.start", &who, "3")).await?;
-    ensure!(
-        execution(&client, &who, "goodbye").await?.run == 2,
-        "the second run"
-    );
-    until(
-        "the webhook is delivered",
-        Duration::from_secs(20),
-        async || Ok(hook.got().iter().any(|g| g.answered == 200).then_some(())),
-    )
+    ensure!(execution(&client, &who, "goodbye").await?.run == 2, "the second run");
+    until("the webhook is delivered", Duration::from_secs(20), async || {
+        Ok(hook.got().iter().any(|g| g.answered == 200).then_some(()))
+    })
     .await?;
     // Wait for the second execution's webhook. Any wrongly repeated delivery of the first would have arrived by then.
     send(&client, signal("g.leave", &who, "4")).await?;
-    until(
-        "the second run's is too",
-        Duration::from_secs(20),
-        async || Ok((hook.got().iter().filter(|g| g.answered == 200).count() >= 2).then_some(())),
-    )
+    until("the second run's is too", Duration::from_secs(20), async || {
+        Ok((hook.got().iter().filter(|g| g.answered == 200).count() >= 2).then_some(()))
+    })
     .await?;
     let got = hook.got();
     let keys: std::collections::BTreeSet<_> = got.iter().map(|g| g.key.clone()).collect();
@@ -96,10 +89,7 @@ async fn an_endpoint_that_hangs_holds_up_no_timer_and_no_other_endpoint() -> Res
     let silent = tokio::net::TcpListener::bind("127.0.0.1:0").await?;
     let url = format!("http://{}/", silent.local_addr()?);
     let hook = Hook::listen(b"none").await?;
-    let setup = Setup {
-        shards: 1,
-        ..Setup::default()
-    };
+    let setup = Setup { shards: 1, ..Setup::default() };
     let server = Server::start(setup).await?;
     let client = server.client()?;
     endpoint(&client, "silent", &url, 300).await?;
@@ -111,14 +101,10 @@ async fn an_endpoint_that_hangs_holds_up_no_timer_and_no_other_endpoint() -> Res
         send(&client, signal("s.start", &who, "1")).await?;
     }
     let last = customer(&format!("c{}", many - 1));
-    until_execution(&client, &last, "stuck", "is moved by its timer", |e| {
-        e.stage == "second"
+    until_execution(&client, &last, "stuck", "is moved by its timer", |e| e.stage == "second")
+        .await?;
+    until("all that can be delivered is", Duration::from_secs(30), async || {
+        Ok((hook.got().len() >= many).then_some(()))
     })
-    .await?;
-    until(
-        "all that can be delivered is",
-        Duration::from_secs(30),
-        async || Ok((hook.got().len() >= many).then_some(())),
-    )
     .await
 }

@@ -32,27 +32,17 @@ const CREATE: &str = r#"endpoint try api create -i record=portal/sessions -i fie
 async fn a_trial_hides_secrets_and_obeys_everything_that_stops_a_message() -> Result<()> {
     let api = MockApi::start(|request| match request.body.ends_with("0199") {
         true => (400, json!({ "code": 21610 })),
-        false => (
-            201,
-            json!({ "id": 7, "key": request.header("x-key"), "line": request.line }),
-        ),
+        false => (201, json!({ "id": 7, "key": request.header("x-key"), "line": request.line })),
     })
     .await?;
     let bench = Bench::start().await?;
-    bench
-        .files
-        .write("default/url", &format!("{}/T0/hidden-part-of-url", api.url))?;
-    bench
-        .files
-        .write("default/signing", &format!("whsec_{}", "A".repeat(40)))?;
+    bench.files.write("default/url", &format!("{}/T0/hidden-part-of-url", api.url))?;
+    bench.files.write("default/signing", &format!("whsec_{}", "A".repeat(40)))?;
     let secrets = "--credential token=token --credential url=url --secret-file signing";
     bench.endpoint(&api.url, API, secrets).await?;
 
     let previewed = bench.run(0, &format!("{CREATE} --dry-run")).await?;
-    says(
-        &previewed,
-        &format!("> POST {}/[redacted]/v1/portal/sessions", api.url),
-    )?;
+    says(&previewed, &format!("> POST {}/[redacted]/v1/portal/sessions", api.url))?;
     says(&previewed, "> x-key: [redacted]")?;
     ensure!(api.requests("").is_empty());
 
@@ -64,63 +54,33 @@ async fn a_trial_hides_secrets_and_obeys_everything_that_stops_a_message() -> Re
     ensure!(
         tried["outcome"] == "done" && tried["result"] == 7 && tried["response"]["status"] == 201
     );
-    for secret in [
-        "secret-token",
-        "hidden-part",
-        sent.header("webhook-signature"),
-    ] {
+    for secret in ["secret-token", "hidden-part", sent.header("webhook-signature")] {
         ensure!(!text.contains(secret), "{secret} is in {text}");
     }
     says(&bench.run(0, "audit list").await?, "Endpoints.Try")?;
 
     let sms = async |number: &str| {
-        bench
-            .run(1, &format!("endpoint try api sms -i number={number}"))
-            .await
+        bench.run(1, &format!("endpoint try api sms -i number={number}")).await
     };
     says(&sms("+15005550199").await?, "now on the suppression list")?;
     says(&sms("15005550199").await?, "is on the suppression list")?;
     says(&sms("1.50056E+10").await?, "not a readable phone number")?;
     says(&bench.run(1, "endpoint try api").await?, "create, sms")?;
-    says(
-        &bench.run(1, &CREATE.replace("portal", "..")).await?,
-        "not allowed in a path",
-    )?;
-    bench
-        .run(0, &format!("endpoint put plain --url {}", api.url))
-        .await?;
+    says(&bench.run(1, &CREATE.replace("portal", "..")).await?, "not allowed in a path")?;
+    bench.run(0, &format!("endpoint put plain --url {}", api.url)).await?;
     let plain = r#"endpoint try plain --data {"to":"+15005550199"}"#;
     says(&bench.run(1, plain).await?, "is on the suppression list")?;
 
     bench.run(0, "workspace create staging --sandbox").await?;
-    bench
-        .run(
-            0,
-            &format!("--workspace staging endpoint put plain --url {}", api.url),
-        )
-        .await?;
-    says(
-        &bench
-            .run(0, "--workspace staging endpoint try plain")
-            .await?,
-        "this is a sandbox",
-    )?;
-    says(
-        &bench.run(0, "--workspace staging inbox list").await?,
-        "plain",
-    )?;
+    bench.run(0, &format!("--workspace staging endpoint put plain --url {}", api.url)).await?;
+    says(&bench.run(0, "--workspace staging endpoint try plain").await?, "this is a sandbox")?;
+    says(&bench.run(0, "--workspace staging inbox list").await?, "plain")?;
 
     // This socket takes the request and never answers.
     let mute = std::net::TcpListener::bind("127.0.0.1:0")?;
-    let put = format!(
-        "endpoint put mute --url http://{} --timeout 3s",
-        mute.local_addr()?
-    );
+    let put = format!("endpoint put mute --url http://{} --timeout 3s", mute.local_addr()?);
     bench.run(0, &put).await?;
-    says(
-        &bench.run(3, "endpoint try mute").await?,
-        "may have taken effect",
-    )?;
+    says(&bench.run(3, "endpoint try mute").await?, "may have taken effect")?;
 
     bench.run(0, "sending pause").await?;
     says(&bench.run(1, CREATE).await?, "sending is paused")?;
@@ -139,24 +99,13 @@ fn rsa_key() -> Option<String> {
 /// The header and claims of an assertion that was signed with this key.
 fn verify(pem: &str, assertion: &str) -> Result<(Value, Value)> {
     let der: String = pem.lines().filter(|line| !line.starts_with('-')).collect();
-    let pair = RsaKeyPair::from_pkcs8(&BASE64_STANDARD.decode(der)?)
-        .ok()
-        .context("the key")?;
+    let pair = RsaKeyPair::from_pkcs8(&BASE64_STANDARD.decode(der)?).ok().context("the key")?;
     let (message, signature) = assertion.rsplit_once('.').context("no signature")?;
     let key = UnparsedPublicKey::new(&RSA_PKCS1_2048_8192_SHA256, pair.public());
-    ensure!(
-        key.verify(
-            message.as_bytes(),
-            &BASE64_URL_SAFE_NO_PAD.decode(signature)?
-        )
-        .is_ok()
-    );
+    ensure!(key.verify(message.as_bytes(), &BASE64_URL_SAFE_NO_PAD.decode(signature)?).is_ok());
     let (header, claims) = message.split_once('.').context("no claims")?;
-    let read = |part| {
-        anyhow::Ok(serde_json::from_slice::<Value>(
-            &BASE64_URL_SAFE_NO_PAD.decode(part)?,
-        )?)
-    };
+    let read =
+        |part| anyhow::Ok(serde_json::from_slice::<Value>(&BASE64_URL_SAFE_NO_PAD.decode(part)?)?);
     Ok((read(header)?, read(claims)?))
 }
 
@@ -175,24 +124,14 @@ async fn each_authentication_scheme_and_a_vendors_own_status_codes_work() -> Res
     .await?;
     let bench = Bench::start().await?;
     let authorization = async |auth: &str, flags: &str| {
-        bench
-            .endpoint(&format!("{}/api", api.url), &format!("auth: {auth}"), flags)
-            .await?;
+        bench.endpoint(&format!("{}/api", api.url), &format!("auth: {auth}"), flags).await?;
         let shown = bench.run(0, "endpoint try api").await?;
         let sent = api.requests("/api").pop().context("no request")?;
         let header = sent.header("authorization").to_owned();
-        ensure!(
-            !shown.contains(header.split_once(' ').context("no scheme")?.1),
-            "{shown}"
-        );
+        ensure!(!shown.contains(header.split_once(' ').context("no scheme")?.1), "{shown}");
         Ok(header)
     };
-    let token_request = || {
-        api.requests("/token")
-            .pop()
-            .map(|r| r.body)
-            .unwrap_or_default()
-    };
+    let token_request = || api.requests("/token").pop().map(|r| r.body).unwrap_or_default();
     let oauth = |more: &str| format!("{{ oauth2: {{ token_url: '{}/token', {more} }} }}", api.url);
 
     let basic = authorization("{ basic: { password: X } }", "--credential username=token").await?;
@@ -234,10 +173,7 @@ async fn each_authentication_scheme_and_a_vendors_own_status_codes_work() -> Res
         let form = token_request();
         let start = "grant_type=urn%3Aietf%3Aparams%3Aoauth%3Agrant-type%3Ajwt-bearer&assertion=";
         let (header, claims) = verify(&pem, form.strip_prefix(start).context("the grant")?)?;
-        ensure!(
-            header["alg"] == "RS256" && header["kid"] == key_id,
-            "{header}"
-        );
+        ensure!(header["alg"] == "RS256" && header["kid"] == key_id, "{header}");
         ensure!(
             json!(["iss", "aud", "scope", "sub"].map(|name| &claims[name])) == expected,
             "{claims}"
@@ -256,16 +192,11 @@ async fn each_authentication_scheme_and_a_vendors_own_status_codes_work() -> Res
                  operations: { update: { inputs: { id: x }, path: '/{{ id }}' } } }";
     bench.endpoint(&api.url, rules, "").await?;
     bench
-        .journey(
-            "sync",
-            "update: { to: api, id: '{{ customer.id }}', await: it }",
-            "true",
-        )
+        .journey("sync", "update: { to: api, id: '{{ customer.id }}', await: it }", "true")
         .await?;
-    for (who, error, is_paused) in [
-        ("locked", "answered 423 Locked", false),
-        ("migrating", "not count as an attempt", true),
-    ] {
+    for (who, error, is_paused) in
+        [("locked", "answered 423 Locked", false), ("migrating", "not count as an attempt", true)]
+    {
         send(&bench.client, signal("sync.go", &customer(who), who)).await?;
         until(error, Duration::from_secs(30), async || {
             Ok(bench.timeline(who).await?.contains(error).then_some(()))

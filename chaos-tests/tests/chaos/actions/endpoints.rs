@@ -27,11 +27,7 @@ async fn begun(setup: Setup, endpoint: Endpoint) -> Result<(Server, Hook, Client
     let hook = Hook::listen(b"none").await?;
     let server = Server::start(setup).await?;
     let client = server.client()?;
-    let endpoint = Endpoint {
-        name: "hook".into(),
-        url: hook.url().into(),
-        ..endpoint
-    };
+    let endpoint = Endpoint { name: "hook".into(), url: hook.url().into(), ..endpoint };
     client.put_endpoint(endpoint, "story").await?;
     publish(&client, PING).await?;
     Ok((server, hook, client))
@@ -44,54 +40,32 @@ async fn state(client: &Client) -> Result<EndpointState> {
 }
 
 async fn arrived(hook: &Hook, many: usize) -> Result<Vec<Got>> {
-    until(
-        &format!("{many} arrived"),
-        Duration::from_secs(60),
-        async || {
-            let got = hook.got();
-            let whole: BTreeSet<&str> = got
-                .iter()
-                .filter(|g| g.answered == 200)
-                .map(|g| g.key.as_str())
-                .collect();
-            Ok((whole.len() >= many).then(|| got.clone()))
-        },
-    )
+    until(&format!("{many} arrived"), Duration::from_secs(60), async || {
+        let got = hook.got();
+        let whole: BTreeSet<&str> =
+            got.iter().filter(|g| g.answered == 200).map(|g| g.key.as_str()).collect();
+        Ok((whole.len() >= many).then(|| got.clone()))
+    })
     .await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn rate_limited_webhooks_keep_their_order_across_a_crash() -> Result<()> {
     let rate = 20.0;
-    let one_at_a_time = Endpoint {
-        rate,
-        concurrency: 1,
-        ..Endpoint::default()
-    };
-    let setup = Setup {
-        shards: 1,
-        ..Setup::default()
-    };
+    let one_at_a_time = Endpoint { rate, concurrency: 1, ..Endpoint::default() };
+    let setup = Setup { shards: 1, ..Setup::default() };
     let (mut server, hook, client) = begun(setup, one_at_a_time).await?;
     let names: Vec<String> = (0..80).map(|n| format!("c{n}")).collect();
     // Pause sending to build up a queue. On a busy machine, the signals alone would arrive too slowly for that.
-    client
-        .pause_sending(SendingScope::Workspace, "backlog", "ann")
-        .await?;
+    client.pause_sending(SendingScope::Workspace, "backlog", "ann").await?;
     for name in &names {
         send(&client, signal("p.start", &customer(name), "1")).await?;
     }
-    client
-        .resume_sending(SendingScope::Workspace, "ann")
-        .await?;
-    let got = until(
-        "half of them arrived",
-        Duration::from_secs(30),
-        async || {
-            let got = hook.got();
-            Ok((got.len() >= 50).then_some(got))
-        },
-    )
+    client.resume_sending(SendingScope::Workspace, "ann").await?;
+    let got = until("half of them arrived", Duration::from_secs(30), async || {
+        let got = hook.got();
+        Ok((got.len() >= 50).then_some(got))
+    })
     .await?;
     let order: Vec<&str> = got.iter().filter_map(|g| g.body["who"].as_str()).collect();
     let sent: Vec<&str> = names.iter().map(String::as_str).take(order.len()).collect();
@@ -118,15 +92,8 @@ async fn rate_limited_webhooks_keep_their_order_across_a_crash() -> Result<()> {
 #[ignore = "slow"]
 async fn webhooks_keep_their_order_when_the_queue_overflows() -> Result<()> {
     // At this rate, only the first webhook is sent, and the rest stay queued.
-    let shut = Endpoint {
-        rate: 0.001,
-        concurrency: 1,
-        ..Endpoint::default()
-    };
-    let setup = Setup {
-        shards: 1,
-        ..Setup::default()
-    };
+    let shut = Endpoint { rate: 0.001, concurrency: 1, ..Endpoint::default() };
+    let setup = Setup { shards: 1, ..Setup::default() };
     let (_server, hook, client) = begun(setup, shut).await?;
     let names: Vec<String> = (0..1_300).map(|n| format!("c{n}")).collect();
     for name in &names {
@@ -232,10 +199,8 @@ async fn an_open_breaker_allows_one_probe_and_waiting_uses_no_attempts() -> Resu
         })
         .await?;
         let happened = events(&timeline(&client, &who, "ping").await?);
-        attempted += happened
-            .iter()
-            .filter(|(_, _, what)| matches!(what, What::Attempted(_)))
-            .count();
+        attempted +=
+            happened.iter().filter(|(_, _, what)| matches!(what, What::Attempted(_))).count();
     }
     let failed = got.iter().filter(|g| g.answered == 503).count();
     ensure!(attempted == failed, "{attempted} recorded, {failed} sent");
@@ -303,15 +268,7 @@ async fn an_invalid_rate_is_refused() -> Result<()> {
         }
     }
     let zero = server
-        .run([
-            "endpoint",
-            "put",
-            "hook",
-            "--url",
-            "http://localhost/",
-            "--rate",
-            "0",
-        ])
+        .run(["endpoint", "put", "hook", "--url", "http://localhost/", "--rate", "0"])
         .await?;
     ensure!(zero.status.code() == Some(2), "{zero:?}");
     Ok(())
@@ -322,10 +279,7 @@ async fn deleting_a_used_endpoint_and_secrets_in_urls_are_refused() -> Result<()
     let (_server, _hook, client) = begun(Setup::default(), Endpoint::default()).await?;
     let refused = client.delete_endpoint("hook", "story").await;
     let error = refused.err().context("it was deleted")?;
-    ensure!(
-        error.message().contains("used by the live version of ping"),
-        "{error}"
-    );
+    ensure!(error.message().contains("used by the live version of ping"), "{error}");
     for (url, first, max, field) in [
         ("http://ann:secret@localhost/", 0, 0, "endpoint.url"),
         ("http://ann@localhost/", 0, 0, "endpoint.url"),
@@ -357,9 +311,7 @@ async fn deleting_a_used_endpoint_and_secrets_in_urls_are_refused() -> Result<()
 async fn without_ca_certificates_only_https_fails_and_says_so_until_there_are_some() -> Result<()> {
     let certificates = tempfile::NamedTempFile::new()?;
     let path = certificates.path().to_string_lossy().into_owned();
-    let setup = Setup::default()
-        .env("SSL_CERT_FILE", &path)
-        .env("SSL_CERT_DIR", "");
+    let setup = Setup::default().env("SSL_CERT_FILE", &path).env("SSL_CERT_DIR", "");
     let (_server, hook, client) = begun(setup, Endpoint::default()).await?;
     send(&client, signal("p.start", &customer("http"), "1")).await?;
     arrived(&hook, 1).await?;

@@ -63,19 +63,14 @@ impl Receiver {
             let body: Value = serde_json::from_str(&request.body).unwrap_or_default();
             let stream = body["stream"].as_str().unwrap_or_default();
             let events = body["events"].as_array().into_iter().flatten();
-            kept.lock()
-                .extend(events.map(|event| (stream.to_owned(), event.clone())));
+            kept.lock().extend(events.map(|event| (stream.to_owned(), event.clone())));
             (200, Value::Null)
         });
         let api = api.await?;
         let delays = "--backoff-first 100ms --backoff-max 200ms";
         let put = format!("endpoint put sink --url {} {delays} {flags}", api.url);
         run(cli, 0, &put).await?;
-        Ok(Receiver {
-            api,
-            is_down,
-            accepted,
-        })
+        Ok(Receiver { api, is_down, accepted })
     }
 
     fn set_down(&self, is_down: bool) {
@@ -148,9 +143,7 @@ async fn a_stream_is_filtered_signed_paused_and_rewound() -> Result<()> {
         ("--endpoint sink --journey ordre", "there is no journey"),
         ("--endpoint sink --type moved", "expected one of"),
     ] {
-        let output = cli
-            .run(format!("stream put all {flags}").split(' '))
-            .await?;
+        let output = cli.run(format!("stream put all {flags}").split(' ')).await?;
         ensure!(!output.status.success());
         says(&String::from_utf8_lossy(&output.stderr), why)?;
     }
@@ -176,10 +169,7 @@ async fn a_stream_is_filtered_signed_paused_and_rewound() -> Result<()> {
     ensure!(ended.iter().filter(|e| e["imported"] == true).count() == 2);
     ensure!(ended.contains(&events[3]), "an event has one ID everywhere");
     let request = &sink.api.requests("POST")[0];
-    let (id, time) = (
-        request.header("webhook-id"),
-        request.header("webhook-timestamp"),
-    );
+    let (id, time) = (request.header("webhook-id"), request.header("webhook-timestamp"));
     let signed = format!("{id}.{time}.{}", request.body);
     let signature = base64(&hmac_sha256(key.as_bytes(), signed.as_bytes()));
     ensure!(request.header("webhook-signature") == format!("v1,{signature}"));

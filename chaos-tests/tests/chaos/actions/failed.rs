@@ -59,10 +59,9 @@ async fn begun(text: &str, setup: Setup) -> Result<(Server, Hook, Client)> {
 
 /// Waits until the customer has one failed action, and returns its number.
 async fn until_failed(client: &Client, who: &Identifier, journey: &str) -> Result<u64> {
-    let found = until_execution(client, who, journey, "has a failed action", |e| {
-        e.failed.len() == 1
-    })
-    .await?;
+    let found =
+        until_execution(client, who, journey, "has a failed action", |e| e.failed.len() == 1)
+            .await?;
     ensure!(found.owed.is_empty(), "nothing is owed: {:?}", found.owed);
     let failed = &found.failed[0];
     ensure!(failed.attempts % 2 == 0, "two to a row: {failed:?}");
@@ -73,10 +72,7 @@ async fn until_failed(client: &Client, who: &Identifier, journey: &str) -> Resul
 }
 
 fn command(id: &str) -> Command {
-    Command {
-        id: id.into(),
-        ..Command::new("ann", "the receiver is fixed")
-    }
+    Command { id: id.into(), ..Command::new("ann", "the receiver is fixed") }
 }
 
 fn code<T: std::fmt::Debug>(answer: Result<T, sojourn_client::Error>) -> Result<(Code, String)> {
@@ -141,14 +137,9 @@ async fn a_manual_retry_after_a_crash_keeps_the_idempotency_key() -> Result<()> 
 
     hook.answer_always(200);
     let there = latest(&who, "score");
-    client
-        .retry_action(&there, number, false, &command("second"))
-        .await?;
+    client.retry_action(&there, number, false, &command("second")).await?;
     let done = until_execution(&client, &who, "score", "is done", |e| e.stage == "two").await?;
-    ensure!(
-        done.incident.is_none() && done.failed.is_empty(),
-        "{done:?}"
-    );
+    ensure!(done.incident.is_none() && done.failed.is_empty(), "{done:?}");
     let got: Vec<_> = hook.got();
     let mine: Vec<_> = got.iter().filter(|g| g.key.starts_with(&kept.id)).collect();
     ensure!(mine.len() == 5, "{mine:?}");
@@ -158,29 +149,21 @@ async fn a_manual_retry_after_a_crash_keeps_the_idempotency_key() -> Result<()> 
     // A retry can request a new idempotency key, for receivers that would ignore the old one. The new key must survive a crash.
     let there = latest(&other, "score");
     hook.answer_next(&[500]);
-    client
-        .retry_action(&there, others, true, &command("third"))
-        .await?;
+    client.retry_action(&there, others, true, &command("third")).await?;
     server.kill()?;
     server.again().await?;
     until_execution(&client, &other, "score", "is done", |e| e.stage == "two").await?;
     let got = hook.got();
     let id = execution(&client, &other, "score").await?.id;
-    let mut keys: Vec<&str> = got
-        .iter()
-        .filter(|g| g.key.starts_with(&id))
-        .map(|g| g.key.as_str())
-        .collect();
+    let mut keys: Vec<&str> =
+        got.iter().filter(|g| g.key.starts_with(&id)).map(|g| g.key.as_str()).collect();
     keys.dedup();
     ensure!(keys.len() == 2, "the old key and the new: {keys:?}");
     commit_then_act(&client, &other, "score", &got).await?;
 
     // The action has succeeded, so another retry is refused.
-    let (conflict, text) = code(
-        client
-            .retry_action(&there, others, false, &command("late"))
-            .await,
-    )?;
+    let (conflict, text) =
+        code(client.retry_action(&there, others, false, &command("late")).await)?;
     ensure!(conflict == Code::Conflict, "{conflict:?} {text}");
     ensure!(text.contains("has ended"), "{text}");
     Ok(())
@@ -197,14 +180,8 @@ async fn skipping_a_failed_action_lets_the_journey_continue() -> Result<()> {
     let there = latest(&who, "score");
     let (conflict, text) = code(client.skip_action(&there, 99, &command("wrong")).await)?;
     ensure!(conflict == Code::Conflict, "{conflict:?} {text}");
-    ensure!(
-        text.contains(&format!("expected one of {number}")),
-        "{text}"
-    );
-    let stale = Command {
-        expected_visit: Some(7),
-        ..command("stale")
-    };
+    ensure!(text.contains(&format!("expected one of {number}")), "{text}");
+    let stale = Command { expected_visit: Some(7), ..command("stale") };
     let (conflict, text) = code(client.skip_action(&there, number, &stale).await)?;
     ensure!(conflict == Code::Conflict, "{conflict:?} {text}");
 
@@ -237,10 +214,7 @@ async fn skipping_a_failed_action_lets_the_journey_continue() -> Result<()> {
     ensure!(by == [(number, "scored by phone")], "{by:?}");
     let shown = server.run(["execution", "timeline", &id]).await?;
     let shown = String::from_utf8(shown.stdout)?;
-    ensure!(
-        shown.contains(&format!("action {number} skipped by")),
-        "{shown}"
-    );
+    ensure!(shown.contains(&format!("action {number} skipped by")), "{shown}");
     ensure!(hook.got().len() == 2, "nothing more was sent");
     Ok(())
 }
@@ -266,9 +240,7 @@ async fn an_ended_execution_keeps_failed_actions_until_they_are_resolved() -> Re
     hook.answer_always(200);
     let before = hook.got().len();
     let by_id = sojourn_client::ExecutionRef::Id(first.id.clone());
-    let answer = client
-        .retry_action(&by_id, number, false, &command("ann"))
-        .await?;
+    let answer = client.retry_action(&by_id, number, false, &command("ann")).await?;
     ensure!(answer.execution.context("an execution")?.run == 1);
     sojourn_chaos_tests::wait::until(
         "the webhook of the first run is delivered",
@@ -288,15 +260,8 @@ async fn an_ended_execution_keeps_failed_actions_until_they_are_resolved() -> Re
     ensure!(got[before].key.starts_with(&first.id), "{got:?}");
     let latest_run = execution(&client, &ann, "goodbye").await?;
     ensure!(latest_run.run == 2 && latest_run.incident.is_none());
-    let settled = code(
-        client
-            .skip_action(&by_id, number, &command("too late"))
-            .await,
-    )?;
-    ensure!(
-        settled.0 == Code::Conflict || settled.0 == Code::NotFound,
-        "{settled:?}"
-    );
+    let settled = code(client.skip_action(&by_id, number, &command("too late")).await)?;
+    ensure!(settled.0 == Code::Conflict || settled.0 == Code::NotFound, "{settled:?}");
 
     // Bob's failed action can be skipped, although his ended execution refuses other commands.
     let there = latest(&bob, "goodbye");
@@ -308,9 +273,6 @@ async fn an_ended_execution_keeps_failed_actions_until_they_are_resolved() -> Re
         .execution
         .context("an execution")?;
     ensure!(answer.failed.is_empty() && answer.incident.is_none());
-    ensure!(
-        hook.got().len() == before + 1,
-        "nothing was sent for a skip"
-    );
+    ensure!(hook.got().len() == before + 1, "nothing was sent for a skip");
     Ok(())
 }

@@ -24,34 +24,22 @@ async fn every_operation_of_every_preset_makes_the_documented_request() -> Resul
     let response = Arc::new(Mutex::new((200, Value::Null)));
     let next = response.clone();
     let api = MockApi::start(move |request| match request.line.contains("/oauth/") {
-        true => (
-            200,
-            json!({ "access_token": "secret-access", "expires_in": 3600 }),
-        ),
+        true => (200, json!({ "access_token": "secret-access", "expires_in": 3600 })),
         false => next.lock().clone(),
     })
     .await?;
     let bench = Bench::start().await?;
-    bench
-        .files
-        .write("default/url", &format!("{}/services/T0/B0/secret", api.url))?;
+    bench.files.write("default/url", &format!("{}/services/T0/B0/secret", api.url))?;
     let calls = sojourn_journey::document::to_json(CALLS).context("the file is YAML")?;
     let calls: Value = serde_json::from_str(&calls)?;
 
     let presets = bench.client.presets().await?;
     for preset in presets.into_iter().filter(|preset| preset.outgoing) {
         let (name, expected) = (&preset.name, &calls[preset.name.as_str()]);
-        let mut command = format!(
-            "integration add {name} --url {} {}",
-            api.url,
-            text(&expected["flags"])
-        );
+        let mut command =
+            format!("integration add {name} --url {} {}", api.url, text(&expected["flags"]));
         let is_outgoing_only = command.contains("--only outgoing");
-        for credential in preset
-            .credentials
-            .iter()
-            .filter(|c| !(c.incoming && is_outgoing_only))
-        {
+        for credential in preset.credentials.iter().filter(|c| !(c.incoming && is_outgoing_only)) {
             command += &format!(" --credential {0}={0}", credential.name);
         }
         bench.run(0, &command.replace("MOCK", &api.url)).await?;
@@ -73,12 +61,9 @@ async fn every_operation_of_every_preset_makes_the_documented_request() -> Resul
                 "webhook: {{ to: {name}, operation: {}, body: {}, await: it }}",
                 operation.name, call["inputs"]
             );
-            let condition = call["result"]
-                .as_str()
-                .map(|result| format!("action.it.result.{result}"));
-            bench
-                .journey(&journey, &action, condition.as_deref().unwrap_or("true"))
-                .await?;
+            let condition =
+                call["result"].as_str().map(|result| format!("action.it.result.{result}"));
+            bench.journey(&journey, &action, condition.as_deref().unwrap_or("true")).await?;
             *response.lock() = (200, call["response"].clone());
             let stage = bench.call(&journey, &journey).await?.stage;
             ensure!(stage == "expected", "{}", bench.timeline(&journey).await?);
@@ -89,10 +74,7 @@ async fn every_operation_of_every_preset_makes_the_documented_request() -> Resul
                 "{journey}: {request:?}"
             );
             for (header, value) in expected["headers"].as_object().into_iter().flatten() {
-                ensure!(
-                    request.header(header) == text(value),
-                    "{journey}: {request:?}"
-                );
+                ensure!(request.header(header) == text(value), "{journey}: {request:?}");
             }
         }
 
@@ -103,16 +85,8 @@ async fn every_operation_of_every_preset_makes_the_documented_request() -> Resul
         ensure!(bench.call(&journey, name).await?.stage == "other", "{name}");
         says(&bench.timeline(name).await?, text(&refusal["says"]))?;
     }
-    let tokens: BTreeSet<String> = api
-        .requests("/oauth/")
-        .into_iter()
-        .map(|r| r.line)
-        .collect();
-    let expected = [
-        "POST /admin/oauth/access_token",
-        "POST /oauth/tokens",
-        "POST /oauth/v2/token",
-    ];
+    let tokens: BTreeSet<String> = api.requests("/oauth/").into_iter().map(|r| r.line).collect();
+    let expected = ["POST /admin/oauth/access_token", "POST /oauth/tokens", "POST /oauth/v2/token"];
     ensure!(tokens.iter().eq(expected), "{tokens:?}");
 
     // HubSpot's temporary errors do not fail the action.
@@ -137,27 +111,15 @@ async fn text_messages_follow_opt_outs_suppressions_and_caps() -> Result<()> {
     let api = MockApi::start(|_| (201, json!({ "sid": "SM1", "status": "queued" }))).await?;
     let bench = Bench::start().await?;
     let flags = "--only outgoing --set account_sid=AC1 --set from=+15550100000 --credential password=password";
-    bench
-        .run(
-            0,
-            &format!("integration add twilio --url {} {flags}", api.url),
-        )
-        .await?;
+    bench.run(0, &format!("integration add twilio --url {} {flags}", api.url)).await?;
     let sms = "webhook: { to: twilio, operation: send_sms, body: { to: '{{ customer.id }}', text: Hello }, await: it }";
     bench.journey("first", sms, "true").await?;
     bench.journey("second", sms, "true").await?;
 
     // Opt-outs apply even though no policy names the endpoint.
     bench.run(0, "suppression add +15550100001").await?;
-    send(
-        &bench.client,
-        signal("email.unsubscribed", &customer("+15550100002"), "1"),
-    )
-    .await?;
-    for (who, why) in [
-        ("+15550100001", "suppression list"),
-        ("+15550100002", "has unsubscribed"),
-    ] {
+    send(&bench.client, signal("email.unsubscribed", &customer("+15550100002"), "1")).await?;
+    for (who, why) in [("+15550100001", "suppression list"), ("+15550100002", "has unsubscribed")] {
         ensure!(bench.call("first", who).await?.stage == "other");
         says(&bench.timeline(who).await?, why)?;
     }
@@ -174,64 +136,34 @@ async fn a_custom_preset_is_added_updated_and_removed() -> Result<()> {
     let api = MockApi::start(|_| (200, json!({ "ok": true }))).await?;
     let mut bench = Bench::start().await?;
     let files = &bench.files;
-    files.write(
-        "erp/preset.yaml",
-        "title: ERP\nsettings: [{ name: tenant }]",
-    )?;
+    files.write("erp/preset.yaml", "title: ERP\nsettings: [{ name: tenant }]")?;
     files.write(
         "erp/endpoint.yaml",
         "auth: { basic: { username: me } }\noperations: { ping: { path: '/${tenant}/ping' } }",
     )?;
-    files.write(
-        "erp/hook.yaml",
-        "type: '\"erp.\" + body.event'\ncustomer: { email: body.email }",
-    )?;
-    files.write(
-        "erp/signals.yaml",
-        "[{ type: erp.shipped, title: Order shipped }]",
-    )?;
-    let add = format!(
-        "integration add erp --from {} --url {}",
-        files.path("erp"),
-        api.url
-    );
+    files
+        .write("erp/hook.yaml", "type: '\"erp.\" + body.event'\ncustomer: { email: body.email }")?;
+    files.write("erp/signals.yaml", "[{ type: erp.shipped, title: Order shipped }]")?;
+    let add = format!("integration add erp --from {} --url {}", files.path("erp"), api.url);
 
     // A rejected `integration add` creates nothing, and never overwrites an existing endpoint.
     says(&bench.run(1, &add).await?, "--credential password=FILE")?;
     let add = format!("{add} --credential password=password");
     says(&bench.run(1, &add).await?, "--set tenant=VALUE")?;
-    says(
-        &bench.run(1, &format!("{add} --set tenant=a'b")).await?,
-        "letters, digits",
-    )?;
+    says(&bench.run(1, &format!("{add} --set tenant=a'b")).await?, "letters, digits")?;
     ensure!(
         bench.client.integrations().await?.is_empty() && bench.client.endpoints().await?.is_empty()
     );
-    bench
-        .run(0, &format!("endpoint put erp --url {}", api.url))
-        .await?;
-    says(
-        &bench.run(1, &format!("{add} --set tenant=one")).await?,
-        "already exists",
-    )?;
+    bench.run(0, &format!("endpoint put erp --url {}", api.url)).await?;
+    says(&bench.run(1, &format!("{add} --set tenant=one")).await?, "already exists")?;
     bench.run(0, "endpoint delete erp").await?;
 
-    says(
-        &bench.run(0, &format!("{add} --set tenant=one")).await?,
-        "/hooks/",
-    )?;
+    says(&bench.run(0, &format!("{add} --set tenant=one")).await?, "/hooks/")?;
     bench.server.crash().await?;
     bench.run(0, "integration add erp --set tenant=two").await?;
-    says(
-        &bench.run(0, "integration show erp").await?,
-        "Order shipped",
-    )?;
+    says(&bench.run(0, "integration show erp").await?, "Order shipped")?;
     bench
-        .journey(
-            "ping",
-            "webhook: { to: erp, operation: ping, await: it }",
-            "action.it.result.ok",
-        )
+        .journey("ping", "webhook: { to: erp, operation: ping, await: it }", "action.it.result.ok")
         .await?;
     ensure!(bench.call("ping", "ann").await?.stage == "expected");
     ensure!(
@@ -239,10 +171,7 @@ async fn a_custom_preset_is_added_updated_and_removed() -> Result<()> {
             == "Basic bWU6c2VjcmV0LXBhc3N3b3Jk"
     );
 
-    says(
-        &bench.run(1, "integration remove erp").await?,
-        "is used by the live version of ping",
-    )?;
+    says(&bench.run(1, "integration remove erp").await?, "is used by the live version of ping")?;
     bench.run(0, "hook show erp").await?;
     bench.journey("ping", "log: { await: it }", "true").await?;
     bench.run(0, "integration remove erp").await?;
@@ -257,32 +186,20 @@ async fn a_custom_preset_is_added_updated_and_removed() -> Result<()> {
 async fn an_integration_needs_the_permissions_of_its_parts() -> Result<()> {
     let (files, api) = (Files::new()?, MockApi::start(|_| (200, Value::Null)).await?);
     let guarded = Guarded::start_with(1, files.setup()).await?;
-    let narrow = guarded
-        .token_with("default", &["endpoints.read", "endpoints.write"])
-        .await?;
+    let narrow = guarded.token_with("default", &["endpoints.read", "endpoints.write"]).await?;
     let admin = guarded.token("default", "admin").await?;
     let add = async |token: &str, code: i32, flags: &str| {
-        let command = format!(
-            "integration add stripe --url {} --credential token=key {flags}",
-            api.url
-        );
+        let command =
+            format!("integration add stripe --url {} --credential token=key {flags}", api.url);
         let args: Vec<&str> = command.split_whitespace().collect();
         guarded.ends(token, code, &args).await
     };
-    says(
-        &add(&narrow, 1, "--credential webhook_secret=signing").await?,
-        "signals.define",
-    )?;
-    says(
-        &add(&admin, 1, "--credential-env webhook_secret=SIGNING").await?,
-        "cluster.access",
-    )?;
+    says(&add(&narrow, 1, "--credential webhook_secret=signing").await?, "signals.define")?;
+    says(&add(&admin, 1, "--credential-env webhook_secret=SIGNING").await?, "cluster.access")?;
     ensure!(guarded.admin()?.endpoints().await?.is_empty());
     add(&narrow, 0, "--only outgoing").await?;
     add(&admin, 0, "--only both --credential webhook_secret=signing").await?;
-    let removed = guarded
-        .ends(&narrow, 1, &["integration", "remove", "stripe"])
-        .await?;
+    let removed = guarded.ends(&narrow, 1, &["integration", "remove", "stripe"]).await?;
     says(&removed, "signals.define")
 }
 
@@ -314,10 +231,7 @@ async fn the_onboarding_example_runs_with_one_command() -> Result<()> {
         "PUT /crm/v7/Deals/1002",
         "message to U0SAM: Globex is live",
     ] {
-        rest = rest
-            .split_once(step)
-            .with_context(|| format!("{step}: {printed}"))?
-            .1;
+        rest = rest.split_once(step).with_context(|| format!("{step}: {printed}"))?.1;
     }
     Ok(())
 }

@@ -37,13 +37,9 @@ async fn each_email_describes_its_own_move_and_tasks_are_assigned() -> Result<()
     let shop = Shop::open(setup).await?;
     let file = shop.server.scratch().join("moved.md");
     std::fs::write(&file, MOVED)?;
-    shop.run(&["template", "put", "moved", &file.to_string_lossy()])
-        .await?;
+    shop.run(&["template", "put", "moved", &file.to_string_lossy()]).await?;
     publish(&shop.client, DEAL).await?;
-    for (who, owner) in [
-        ("ann", "Rita <Rita@example.org>"),
-        ("bob", "sam@example.org"),
-    ] {
+    for (who, owner) in [("ann", "Rita <Rita@example.org>"), ("bob", "sam@example.org")] {
         let attributes = json!({ "owner_email": owner, "unsubscribed": true });
         shop.tell("deal.created", who, attributes).await?;
     }
@@ -57,18 +53,11 @@ async fn each_email_describes_its_own_move_and_tasks_are_assigned() -> Result<()
     let html = mail.part("text/html");
     let link = html.split_once("href=\"https://console.example.org/w/default/executions/");
     let id = link.and_then(|(_, rest)| rest.split('"').next());
-    let shown = shop
-        .run(&["execution", "show", id.context(html.clone())?])
-        .await?;
+    let shown = shop.run(&["execution", "show", id.context(html.clone())?]).await?;
     says(&shown, "ann")?;
 
-    let tasks = shop
-        .run(&["task", "list", "--of", "rita@example.org"])
-        .await?;
-    ensure!(
-        tasks.contains("Thank them") && !tasks.contains("Check credit"),
-        "{tasks}"
-    );
+    let tasks = shop.run(&["task", "list", "--of", "rita@example.org"]).await?;
+    ensure!(tasks.contains("Thank them") && !tasks.contains("Check credit"), "{tasks}");
     for (flag, value, listed, other) in [
         ("--application", "CRM", "bob", "ann"),
         ("--application", "Books", "ann", "bob"),

@@ -33,25 +33,16 @@ async fn the_response_decides_success_and_becomes_the_result() -> Result<()> {
         Some("refused") => (200, json!({ "ok": false, "error": "no such field" })),
         Some("missing") => (404, json!({})),
         Some("gone") => (410, json!({})),
-        Some("large") => (
-            200,
-            json!({ "ok": true, "record": { "points": 700, "more": "x".repeat(5_000) } }),
-        ),
+        Some("large") => {
+            (200, json!({ "ok": true, "record": { "points": 700, "more": "x".repeat(5_000) } }))
+        }
         Some("flaky") if failures.fetch_add(1, SeqCst) < 2 => (500, json!({})),
         _ => (200, json!({ "ok": true, "record": { "points": 700 } })),
     })
     .await?;
     let bench = Bench::start().await?;
-    bench
-        .endpoint(
-            &format!("{}/v2/", api.url),
-            RECORDS,
-            "--credential token=token",
-        )
-        .await?;
-    bench
-        .journey("score", UPDATE, "action.it.result.points > 600")
-        .await?;
+    bench.endpoint(&format!("{}/v2/", api.url), RECORDS, "--credential token=token").await?;
+    bench.journey("score", UPDATE, "action.it.result.points > 600").await?;
     for (who, stage, attempts, explanation) in [
         ("refused", "other", 1, "no such field"),
         ("missing", "other", 1, "answered 404"),
@@ -68,27 +59,15 @@ async fn the_response_decides_success_and_becomes_the_result() -> Result<()> {
     }
 
     // `endpoint put` without `--file`, as older scripts call it, must keep the endpoint's definition.
-    bench
-        .run(0, &format!("endpoint put api --url {}/v3", api.url))
-        .await?;
+    bench.run(0, &format!("endpoint put api --url {}/v3", api.url)).await?;
     ensure!(bench.call("score", "later").await?.stage == "expected");
     ensure!(api.requests("PUT /v3/records/later")[0].header("x-key") == "secret-token");
     says(&bench.run(0, "endpoint show api").await?, "id [note]")?;
 
-    let unknown = bench
-        .journey(
-            "wrong",
-            "update: { to: api, id: 1, notes: x, await: it }",
-            "true",
-        )
-        .await;
-    says(
-        &format!("{:#}", unknown.expect_err("it has an unknown input")),
-        "did you mean `note`?",
-    )?;
-    let renamed = bench
-        .endpoint(&api.url, &RECORDS.replace("update:", "change:"), "")
-        .await?;
+    let unknown =
+        bench.journey("wrong", "update: { to: api, id: 1, notes: x, await: it }", "true").await;
+    says(&format!("{:#}", unknown.expect_err("it has an unknown input")), "did you mean `note`?")?;
+    let renamed = bench.endpoint(&api.url, &RECORDS.replace("update:", "change:"), "").await?;
     says(&renamed, "an action of journey score will fail")
 }
 
@@ -96,19 +75,14 @@ async fn the_response_decides_success_and_becomes_the_result() -> Result<()> {
 async fn customer_data_cannot_leave_the_path_or_add_a_header() -> Result<()> {
     let api = MockApi::start(|_| (200, json!({ "ok": true, "record": 1 }))).await?;
     let bench = Bench::start().await?;
-    bench
-        .endpoint(&api.url, RECORDS, "--credential token=token")
-        .await?;
+    bench.endpoint(&api.url, RECORDS, "--credential token=token").await?;
     bench.journey("path", UPDATE, "true").await?;
     let header =
         r#"update: { to: api, id: 1, note: "{{ customer.id }}\r\nX-Admin: yes", await: it }"#;
     bench.journey("header", header, "true").await?;
-    for (journey, who) in [
-        ("path", ".."),
-        ("path", "../admin"),
-        ("path", "//elsewhere"),
-        ("header", "ann"),
-    ] {
+    for (journey, who) in
+        [("path", ".."), ("path", "../admin"), ("path", "//elsewhere"), ("header", "ann")]
+    {
         ensure!(bench.call(journey, who).await?.stage == "other", "{who}");
     }
     ensure!(bench.call("path", "a/b?c=d#e@f").await?.stage == "expected");
@@ -149,14 +123,9 @@ async fn one_token_refresh_serves_all_waiting_calls() -> Result<()> {
     })
     .await?;
     let bench = Bench::start().await?;
-    bench
-        .endpoint(&api.url, &oauth(&format!("{}/token", api.url)), OAUTH_FLAGS)
-        .await?;
+    bench.endpoint(&api.url, &oauth(&format!("{}/token", api.url)), OAUTH_FLAGS).await?;
     bench.journey("sync", UPDATE, "true").await?;
-    for (round, refresh_token) in ["secret-refresh_token", "rotated-0"]
-        .into_iter()
-        .enumerate()
-    {
+    for (round, refresh_token) in ["secret-refresh_token", "rotated-0"].into_iter().enumerate() {
         valid.lock().clear();
         let names: Vec<String> = (0..20).map(|n| format!("c{round}-{n}")).collect();
         let ended =
@@ -171,16 +140,10 @@ async fn one_token_refresh_serves_all_waiting_calls() -> Result<()> {
     }
 
     // The token URL passes the same checks as the endpoint's own.
-    let file = bench.files.write(
-        "invalid.yaml",
-        &oauth(&api.url.replace("//", "//user:password@")),
-    )?;
-    let refused = bench
-        .run(
-            1,
-            &format!("endpoint put unused --url {} --file {file}", api.url),
-        )
-        .await?;
+    let file =
+        bench.files.write("invalid.yaml", &oauth(&api.url.replace("//", "//user:password@")))?;
+    let refused =
+        bench.run(1, &format!("endpoint put unused --url {} --file {file}", api.url)).await?;
     says(&refused, "token_url")?;
     says(&refused, "contains a user name")
 }
@@ -190,17 +153,12 @@ async fn secrets_that_a_receiver_echoes_reach_no_timeline_status_or_log() -> Res
     let is_refusing = Arc::new(AtomicBool::new(true));
     let refusing = is_refusing.clone();
     let api = MockApi::start(move |request| {
-        let echo = format!(
-            "{} {:?} {}",
-            request.line,
-            request.headers.get("authorization"),
-            request.body
-        );
+        let echo =
+            format!("{} {:?} {}", request.line, request.headers.get("authorization"), request.body);
         match (request.line.as_str(), refusing.load(SeqCst)) {
-            ("POST /token", true) => (
-                200,
-                json!({ "error": "invalid_client", "error_description": echo }),
-            ),
+            ("POST /token", true) => {
+                (200, json!({ "error": "invalid_client", "error_description": echo }))
+            }
             ("POST /token", false) => (200, json!({ "access_token": "secret-access" })),
             (line, _) if line.ends_with("/good") => (200, json!({ "ok": true, "record": echo })),
             _ => (500, json!({ "error": echo })),
@@ -208,14 +166,9 @@ async fn secrets_that_a_receiver_echoes_reach_no_timeline_status_or_log() -> Res
     })
     .await?;
     let bench = Bench::start().await?;
-    bench.files.write(
-        "default/url",
-        &format!("{}/hooks/secret-path-0123", api.url),
-    )?;
+    bench.files.write("default/url", &format!("{}/hooks/secret-path-0123", api.url))?;
     let flags = format!("{OAUTH_FLAGS} --credential url=url");
-    bench
-        .endpoint(&api.url, &oauth(&format!("{}/token", api.url)), &flags)
-        .await?;
+    bench.endpoint(&api.url, &oauth(&format!("{}/token", api.url)), &flags).await?;
     bench.journey("echo", UPDATE, "true").await?;
     let mut seen = String::new();
     let timeline_has = async |who: &str, words: &str| {
@@ -232,11 +185,7 @@ async fn secrets_that_a_receiver_echoes_reach_no_timeline_status_or_log() -> Res
     seen += &bench.run(0, "endpoint list --json").await?;
     ensure!(bench.call("echo", "good").await?.stage == "expected");
     seen += &timeline_has("good", "[redacted]").await?;
-    ensure!(
-        api.requests("PUT /hooks/secret-path-0123/records/good")
-            .len()
-            == 1
-    );
+    ensure!(api.requests("PUT /hooks/secret-path-0123/records/good").len() == 1);
 
     // A plain endpoint's URL can be a secret too.
     let plain = format!(
@@ -244,9 +193,7 @@ async fn secrets_that_a_receiver_echoes_reach_no_timeline_status_or_log() -> Res
         api.url
     );
     bench.run(0, &plain).await?;
-    bench
-        .journey("plain", "webhook: { to: plain, await: it }", "true")
-        .await?;
+    bench.journey("plain", "webhook: { to: plain, await: it }", "true").await?;
     bench.call("plain", "old").await?;
     seen += &timeline_has("old", "answered 500").await?;
     seen += &bench.server.stderr();
@@ -285,10 +232,7 @@ async fn updates_of_one_record_keep_their_order_across_journeys_and_a_crash() ->
     let (failing, log) = (is_failing.clone(), written.clone());
     let api = MockApi::start(move |request| {
         let body: Value = serde_json::from_str(&request.body).unwrap_or_default();
-        let status = body["fields"]["status"]
-            .as_str()
-            .unwrap_or_default()
-            .to_owned();
+        let status = body["fields"]["status"].as_str().unwrap_or_default().to_owned();
         if status == "first" && failing.load(SeqCst) {
             return (500, Value::Null);
         }
@@ -297,10 +241,8 @@ async fn updates_of_one_record_keep_their_order_across_journeys_and_a_crash() ->
     })
     .await?;
     let mut bench = Bench::start().await?;
-    let put = format!(
-        "endpoint put crm --url {} --backoff-first 100ms --backoff-max 100ms",
-        api.url
-    );
+    let put =
+        format!("endpoint put crm --url {} --backoff-first 100ms --backoff-max 100ms", api.url);
     bench.run(0, &put).await?;
     publish(&bench.client, LEAD).await?;
     publish(&bench.client, CHURN).await?;
@@ -308,26 +250,17 @@ async fn updates_of_one_record_keep_their_order_across_journeys_and_a_crash() ->
     for kind in ["lead.created", "lead.won", "lead.churned", "lead.noted"] {
         send(&bench.client, signal(kind, &ann, kind)).await?;
     }
-    until_execution(
-        &bench.client,
-        &ann,
-        "churn",
-        "updates the other record",
-        |e| e.owed.len() == 1,
-    )
+    until_execution(&bench.client, &ann, "churn", "updates the other record", |e| {
+        e.owed.len() == 1
+    })
     .await?;
     bench.server.crash().await?;
     api.until("", api.requests("").len() + 2).await?;
     is_failing.store(false, SeqCst);
-    until_execution(&bench.server.client()?, &ann, "churn", "is settled", |e| {
-        e.owed.is_empty()
-    })
-    .await?;
+    until_execution(&bench.server.client()?, &ann, "churn", "is settled", |e| e.owed.is_empty())
+        .await?;
     let written = written.lock().clone();
-    ensure!(
-        written == ["unrelated", "first", "second", "third"],
-        "{written:?}"
-    );
+    ensure!(written == ["unrelated", "first", "second", "third"], "{written:?}");
     Ok(())
 }
 
@@ -363,31 +296,13 @@ async fn a_guarded_workspace_can_use_only_its_own_secrets() -> Result<()> {
     // A workspace administrator may keep the secrets that the operator configured, but may not point them at another server.
     let operators = with("--credential-env token=CRM_KEY --secret-env CRM_KEY");
     put(&guarded.root, 0, &api.url, &operators).await?;
-    put(
-        &admin,
-        0,
-        &format!("{}/v2", api.url),
-        "--secret-env CRM_KEY --rate 5",
-    )
-    .await?;
+    put(&admin, 0, &format!("{}/v2", api.url), "--secret-env CRM_KEY --rate 5").await?;
     for flags in ["", "--credential token=own --secret-env CRM_KEY"] {
-        says(
-            &put(&admin, 1, &other_api.url, flags).await?,
-            "cluster.access",
-        )?;
+        says(&put(&admin, 1, &other_api.url, flags).await?, "cluster.access")?;
     }
     let file = files.write("oauth.yaml", &oauth(&api.url))?;
     let secrets = "--credential-env client_secret=CRM_KEY --credential refresh_token=own";
-    put(
-        &guarded.root,
-        0,
-        &api.url,
-        &format!("--file {file} {secrets}"),
-    )
-    .await?;
+    put(&guarded.root, 0, &api.url, &format!("--file {file} {secrets}")).await?;
     files.write("oauth.yaml", &oauth(&other_api.url))?;
-    says(
-        &put(&admin, 1, &api.url, &format!("--file {file}")).await?,
-        "cluster.access",
-    )
+    says(&put(&admin, 1, &api.url, &format!("--file {file}")).await?, "cluster.access")
 }

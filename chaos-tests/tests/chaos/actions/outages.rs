@@ -35,9 +35,7 @@ fn once() -> Endpoint {
 
 async fn put(client: &Client, url: &str, endpoint: Endpoint) -> Result<()> {
     let url = url.to_owned();
-    client
-        .put_endpoint(Endpoint { url, ..endpoint }, "story")
-        .await?;
+    client.put_endpoint(Endpoint { url, ..endpoint }, "story").await?;
     Ok(())
 }
 
@@ -71,10 +69,7 @@ async fn until_state(
 async fn taken(hook: &Hook, names: &[&str]) -> Result<Vec<Got>> {
     until("they are taken", Duration::from_secs(30), async || {
         let got = hook.got();
-        let took = |who: &str| {
-            got.iter()
-                .any(|g| g.answered == 200 && g.body["who"] == who)
-        };
+        let took = |who: &str| got.iter().any(|g| g.answered == 200 && g.body["who"] == who);
         Ok(names.iter().all(|who| took(who)).then_some(got))
     })
     .await
@@ -107,21 +102,11 @@ async fn a_gone_endpoint_stays_disabled_across_restarts_until_it_is_saved() -> R
     server.again().await?;
     start(&client, "bob").await?;
     let gone = until_state(&client, "bob waits", |s| s.disabled && s.waiting == 1).await?;
-    ensure!(
-        gone.error.contains("410") && gone.failing_since.is_some(),
-        "{gone:?}"
-    );
+    ensure!(gone.error.contains("410") && gone.failing_since.is_some(), "{gone:?}");
     let table = server.run(["endpoint", "list"]).await?;
     let table = String::from_utf8(table.stdout)?;
     ensure!(table.contains("disabled since"), "{table}");
-    let shown = [
-        "execution",
-        "show",
-        "--customer",
-        "id=bob",
-        "--journey",
-        "ping",
-    ];
+    let shown = ["execution", "show", "--customer", "id=bob", "--journey", "ping"];
     let shown = String::from_utf8(server.run(shown).await?.stdout)?;
     ensure!(shown.contains("endpoint   hook: disabled since"), "{shown}");
     ensure!(hook.got().len() == 1, "nothing is sent: {:?}", hook.got());
@@ -154,12 +139,7 @@ async fn retry_after_is_respected() -> Result<()> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn saving_an_endpoint_retries_its_pending_webhooks_immediately() -> Result<()> {
-    let patient = Endpoint {
-        attempts: 9,
-        backoff_first_ms: HOUR,
-        backoff_max_ms: HOUR,
-        ..once()
-    };
+    let patient = Endpoint { attempts: 9, backoff_first_ms: HOUR, backoff_max_ms: HOUR, ..once() };
     let (_server, hook, client) = begun(patient.clone()).await?;
     hook.answer_next(&[500, 500]);
     start(&client, "ann").await?;
@@ -181,10 +161,7 @@ async fn a_signing_secret_can_be_rotated_without_downtime() -> Result<()> {
     // These are "secrets" and "the new one" in Base64.
     let (old, new) = ("whsec_c2VjcmV0cw==", "whsec_dGhlIG5ldyBvbmU=");
     std::fs::write(&path, old)?;
-    let signed = Endpoint {
-        secret_file: path.clone(),
-        ..once()
-    };
+    let signed = Endpoint { secret_file: path.clone(), ..once() };
     let (_server, hook, client) = begun(signed).await?;
     hook.expect_secret(b"secrets");
     start(&client, "ann").await?;
@@ -198,21 +175,15 @@ async fn a_signing_secret_can_be_rotated_without_downtime() -> Result<()> {
     std::fs::write(&path, new)?;
     start(&client, "dan").await?;
     let got = taken(&hook, &["dan"]).await?;
-    ensure!(
-        got.len() == 4 && got.iter().all(|g| g.signed == Some(true)),
-        "{got:?}"
-    );
+    ensure!(got.len() == 4 && got.iter().all(|g| g.signed == Some(true)), "{got:?}");
     Ok(())
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_empty_secret_is_refused() -> Result<()> {
     let server = Server::start(Setup::default().env("STORY_EMPTY", "")).await?;
-    let endpoint = Endpoint {
-        url: "http://localhost/".into(),
-        secret_env: "STORY_EMPTY".into(),
-        ..once()
-    };
+    let endpoint =
+        Endpoint { url: "http://localhost/".into(), secret_env: "STORY_EMPTY".into(), ..once() };
     let put = server.client()?.put_endpoint(endpoint, "story").await;
     let error = put.err().context("it was taken")?;
     let field = error.violations().first().map(|v| v.field.as_str());

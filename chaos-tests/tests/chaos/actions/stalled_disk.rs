@@ -23,10 +23,7 @@ stages: [{ stage: issued, enter: [{ webhook: { to: vouchers } }], end: done }]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
 async fn a_stalled_disk_repeats_no_webhook() -> Result<()> {
-    let setup = Setup {
-        shards: 1,
-        ..Setup::default()
-    };
+    let setup = Setup { shards: 1, ..Setup::default() };
     let server = Server::start(setup.with_faults().env("SOJOURN_LOG", "warn")).await?;
     let (hook, client) = (Hook::listen(b"").await?, server.client()?);
     let endpoint = Endpoint {
@@ -38,11 +35,7 @@ async fn a_stalled_disk_repeats_no_webhook() -> Result<()> {
     client.put_endpoint(endpoint, "ann").await?;
     publish(&client, VOUCHER).await?;
     let all: Vec<_> = (0..60).map(|n| customer(&format!("c{n}"))).collect();
-    try_join_all(
-        all.iter()
-            .map(|who| send(&client, signal("web.signup", who, "1"))),
-    )
-    .await?;
+    try_join_all(all.iter().map(|who| send(&client, signal("web.signup", who, "1")))).await?;
 
     server.faults()?.sync_takes(Duration::MAX)?;
     let before = hook.got().len();
@@ -64,27 +57,18 @@ async fn a_stalled_disk_repeats_no_webhook() -> Result<()> {
 #[ignore = "slow"]
 async fn an_owner_that_was_cut_off_forwards_its_result() -> Result<()> {
     let relay = MailRelay::listen(0).await?;
-    let setup = Setup {
-        shards: 1,
-        ..Setup::default()
-    };
+    let setup = Setup { shards: 1, ..Setup::default() };
     let cluster = Cluster::with_links(3, with_relay(setup, &relay.url())).await?;
     cluster.whole(3).await?;
     let (client, ann) = (cluster.client()?, customer("ann"));
     publish(&client, OFFER).await?;
     relay.stall(Some(Step::End));
     let address = json!({ "email": "ann@example.org" });
-    send(
-        &client,
-        signal("shop.offer", &ann, "1").attributes(&address)?,
-    )
-    .await?;
+    send(&client, signal("shop.offer", &ann, "1").attributes(&address)?).await?;
     eventually("the email is being sent", || relay.stalled() == 1).await?;
     // Pause sending so that the next owner cannot resend the email. It can then be settled only by the result that the old owner
     // forwards.
-    client
-        .pause_sending(SendingScope::Workspace, "test", "ann")
-        .await?;
+    client.pause_sending(SendingScope::Workspace, "test", "ann").await?;
 
     let owner = cluster.owners().await?[0].context("an owner")?;
     let others = [1, 2].map(|n| (owner + n) % 3);

@@ -27,14 +27,10 @@ stages:
 
 /// Waits until a queue has this many tasks, and returns them.
 pub async fn tasks(cli: &Cli, queue: &str, count: usize) -> Result<Vec<Value>> {
-    until(
-        "the tasks are listed",
-        Duration::from_secs(60),
-        async || {
-            let listed = cli.json(&["task", "list", "--queue", queue]).await?;
-            Ok(listed.as_array().filter(|all| all.len() == count).cloned())
-        },
-    )
+    until("the tasks are listed", Duration::from_secs(60), async || {
+        let listed = cli.json(&["task", "list", "--queue", queue]).await?;
+        Ok(listed.as_array().filter(|all| all.len() == count).cloned())
+    })
     .await
 }
 
@@ -45,40 +41,19 @@ async fn an_outcome_is_previewed_checked_and_recorded_with_its_notes() -> Result
     publish(&client, SALE).await?;
     send(&client, signal("s.asked", &ann, "asked")).await?;
     let task = tasks(&cli, "sales", 1).await?.remove(0);
-    ensure!(
-        task["outcomes"] == json!(["won", "lost"]) && task["stale_reason"] == "",
-        "{task}"
-    );
+    ensure!(task["outcomes"] == json!(["won", "lost"]) && task["stale_reason"] == "", "{task}");
     let id = task["id"].as_str().context("an ID")?;
 
-    let refused = cli
-        .run(["task", "complete", id, "--outcome", "maybe"])
-        .await?;
+    let refused = cli.run(["task", "complete", id, "--outcome", "maybe"]).await?;
     ensure!(!refused.status.success());
-    says(
-        &String::from_utf8_lossy(&refused.stderr),
-        "expected one of won, lost",
-    )?;
-    let preview = cli
-        .json(&["task", "complete", id, "--outcome", "LOST", "--dry-run"])
-        .await?;
+    says(&String::from_utf8_lossy(&refused.stderr), "expected one of won, lost")?;
+    let preview = cli.json(&["task", "complete", id, "--outcome", "LOST", "--dry-run"]).await?;
     let expected = json!({ "stage": "lost", "moves": true, "status": "completed", "outcome": "lost", "outdated": false });
     ensure!(preview == expected, "{preview}");
     ensure!(execution(&client, &ann, "sale").await?.stage == "calling");
 
-    cli.ends(
-        0,
-        &[
-            "task",
-            "complete",
-            id,
-            "--outcome",
-            "Won",
-            "--notes",
-            "Signs on Monday",
-        ],
-    )
-    .await?;
+    cli.ends(0, &["task", "complete", id, "--outcome", "Won", "--notes", "Signs on Monday"])
+        .await?;
     ensure!(execution(&client, &ann, "sale").await?.stage == "bought");
     let events = events(&timeline(&client, &ann, "sale").await?);
     says(&format!("{events:?}"), "chose won: Signs on Monday")
@@ -94,9 +69,6 @@ async fn a_purchase_cancels_one_task_and_marks_the_other() -> Result<()> {
     send(&client, signal("s.paid", &bob, "paid")).await?;
     tasks(&cli, "sales", 0).await?;
     let left = tasks(&cli, "research", 1).await?.remove(0);
-    ensure!(
-        left["stale_reason"] == "journey ended as converted",
-        "{left}"
-    );
+    ensure!(left["stale_reason"] == "journey ended as converted", "{left}");
     Ok(())
 }

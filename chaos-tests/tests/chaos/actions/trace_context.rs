@@ -73,11 +73,7 @@ async fn a_trace_follows_its_signal_through_retries_a_crash_and_a_hold() -> Resu
     let batch = json!({ "signals": [json("batch", ""), json("own", &trace(3))] });
     let (api, cloud) = ("application/json", "application/cloudevents+json");
     for (path, media, body) in [
-        (
-            "api/v1/signals/send",
-            api,
-            json!({ "signal": json("header", "") }),
-        ),
+        ("api/v1/signals/send", api, json!({ "signal": json("header", "") })),
         ("api/v1/signals/send-batch", api, batch),
         ("events", cloud, event("event", None)),
         ("events", cloud, event("attribute", Some(trace(4)))),

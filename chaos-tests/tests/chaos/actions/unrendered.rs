@@ -34,8 +34,7 @@ async fn a_late_value_sends_the_email_in_the_same_visit_and_otherwise_only_by_ha
     says(&shop.server.commands().ends(1, &retry).await?, "name")?;
 
     for (who, name) in [("ann", "Ann"), ("ann", "Anne"), ("bo", "Bo")] {
-        shop.tell("crm.changed", who, json!({ "name": name }))
-            .await?;
+        shop.tell("crm.changed", who, json!({ "name": name })).await?;
         shop.settled(who, "welcome").await?;
     }
     ensure!(shop.subjects("ann@example.org") == ["Hello Ann"]);

@@ -37,9 +37,7 @@ async fn with_hook() -> Result<(Server, Hook, Client)> {
     let hook = Hook::listen(SECRET_BYTES).await?;
     let server = Server::start(Setup::default().env("STORY_SECRET", SECRET)).await?;
     let client = server.client()?;
-    client
-        .put_endpoint(endpoint("scoring", hook.url()), "story")
-        .await?;
+    client.put_endpoint(endpoint("scoring", hook.url()), "story").await?;
     Ok((server, hook, client))
 }
 
@@ -62,21 +60,14 @@ async fn a_webhook_is_signed_and_tried_again_under_one_key() -> Result<()> {
     hook.answer_next(&[500, 502]);
     let who = customer("ann");
     send(&client, signal("a.start", &who, "s")).await?;
-    until_execution(&client, &who, "score", "has its score", |e| {
-        e.stage == "two"
-    })
-    .await?;
+    until_execution(&client, &who, "score", "has its score", |e| e.stage == "two").await?;
     let got = hook.got();
     let answers: Vec<u16> = got.iter().map(|g| g.answered).collect();
     ensure!(answers == [500, 502, 200], "it answered {answers:?}");
     for one in &got {
         ensure!(one.signed == Some(true), "the signature is wrong: {one:?}");
         ensure!(one.key == got[0].key, "another key: {one:?}");
-        ensure!(
-            one.body == serde_json::json!({ "who": "ann", "n": 7 }),
-            "{}",
-            one.body
-        );
+        ensure!(one.body == serde_json::json!({ "who": "ann", "n": 7 }), "{}", one.body);
         let skew = one.at / 1_000_000 - one.timestamp;
         ensure!((0..=5).contains(&skew), "its timestamp is {skew} s old");
     }
@@ -93,19 +84,9 @@ async fn a_webhook_is_signed_and_tried_again_under_one_key() -> Result<()> {
         // The backoff limit doubles with each attempt, up to the maximum. The actual delay is random, so only that limit is
         // checked.
         let most = (40i64 << i).min(200) * 1_000;
-        ensure!(
-            *attempt == i as u32 + 1 && *next <= at + most,
-            "{attempts:?}"
-        );
-        ensure!(
-            got[i + 1].at >= *next,
-            "attempt {} came before its time",
-            i + 2
-        );
-        ensure!(
-            error.contains(&answers[i].to_string()),
-            "the error names the answer: {error}"
-        );
+        ensure!(*attempt == i as u32 + 1 && *next <= at + most, "{attempts:?}");
+        ensure!(got[i + 1].at >= *next, "attempt {} came before its time", i + 2);
+        ensure!(error.contains(&answers[i].to_string()), "the error names the answer: {error}");
     }
     commit_then_act(&client, &who, "score", &got).await
 }
@@ -136,15 +117,11 @@ async fn a_delivery_that_fails_holds_up_no_other_round_and_no_other_visit() -> R
     publish(&client, WATER).await?;
     let keys = |what: &str| -> BTreeSet<String> {
         let got = hook.got().into_iter();
-        got.filter(|g| g.body["what"] == what)
-            .map(|g| g.key)
-            .collect()
+        got.filter(|g| g.body["what"] == what).map(|g| g.key).collect()
     };
     let several = async |what: &str| {
-        until(what, Duration::from_secs(20), async || {
-            Ok((keys(what).len() > 1).then_some(()))
-        })
-        .await
+        until(what, Duration::from_secs(20), async || Ok((keys(what).len() > 1).then_some(())))
+            .await
     };
     let who = customer("ann");
     // Fail the entry action and the first round of the `repeat`.
@@ -163,21 +140,11 @@ async fn a_webhook_fails_after_its_last_attempt_and_the_journey_handles_it() -> 
     hook.answer_always(500);
     let who = customer("ann");
     send(&client, signal("a.start", &who, "s")).await?;
-    let ended = until_execution(&client, &who, "score", "has no score", |e| {
-        e.stage == "three"
-    })
-    .await?;
+    let ended =
+        until_execution(&client, &who, "score", "has no score", |e| e.stage == "three").await?;
     ensure!(ended.outcome.as_deref() == Some("failed"), "{ended:?}");
-    ensure!(
-        ended.kept.contains_key("why"),
-        "the failure's text is kept: {:?}",
-        ended.kept
-    );
-    ensure!(
-        hook.got().len() == 4,
-        "it was tried {} times, expected 4",
-        hook.got().len()
-    );
+    ensure!(ended.kept.contains_key("why"), "the failure's text is kept: {:?}", ended.kept);
+    ensure!(hook.got().len() == 4, "it was tried {} times, expected 4", hook.got().len());
     let report = client.report("score", None).await?;
     ensure!(report.incidents == 1, "{} incidents", report.incidents);
 
@@ -185,10 +152,7 @@ async fn a_webhook_fails_after_its_last_attempt_and_the_journey_handles_it() -> 
     hook.answer_always(410);
     let bob = customer("bob");
     send(&client, signal("a.start", &bob, "s")).await?;
-    until_execution(&client, &bob, "score", "has no score", |e| {
-        e.stage == "three"
-    })
-    .await?;
+    until_execution(&client, &bob, "score", "has no score", |e| e.stage == "three").await?;
     ensure!(hook.got().len() == 5, "410 is final: {}", hook.got().len());
     Ok(())
 }
@@ -229,13 +193,7 @@ async fn a_committed_webhook_is_delivered_after_a_crash() -> Result<()> {
     // Ann's webhook fails first, so that a retry is pending when the server is killed.
     hook.answer_always(500);
     client
-        .put_endpoint(
-            Endpoint {
-                attempts: 100,
-                ..endpoint("scoring", hook.url())
-            },
-            "story",
-        )
+        .put_endpoint(Endpoint { attempts: 100, ..endpoint("scoring", hook.url()) }, "story")
         .await?;
     let ann = customer("ann");
     send(&client, signal("a.start", &ann, "s")).await?;
@@ -268,10 +226,7 @@ async fn a_committed_webhook_is_delivered_after_a_crash() -> Result<()> {
     // Ann's webhook was attempted both before and after the crash, with the same idempotency key.
     let id = execution(&client, &ann, "score").await?.id;
     let mut keys: Vec<_> = got.iter().filter(|g| g.key.starts_with(&id)).collect();
-    ensure!(
-        keys.len() >= 2,
-        "ann's was tried before and after: {keys:?}"
-    );
+    ensure!(keys.len() >= 2, "ann's was tried before and after: {keys:?}");
     keys.dedup_by_key(|g| g.key.clone());
     ensure!(keys.len() == 1, "under several keys: {keys:?}");
     Ok(())
@@ -286,11 +241,7 @@ async fn an_unknown_endpoint_is_reported_with_its_location() -> Result<()> {
         Ok(published) => anyhow::bail!("it was published: {published:?}"),
     };
     ensure!(error.code() == Code::Invalid, "{error:?}");
-    let line = text
-        .lines()
-        .position(|l| l.contains("scorign"))
-        .context("a line")?
-        + 1;
+    let line = text.lines().position(|l| l.contains("scorign")).context("a line")? + 1;
     let violation = error.violations().first().context("a violation")?;
     ensure!(
         violation.field.starts_with(&format!("text:{line}:")),
@@ -320,32 +271,20 @@ stages:
   - { stage: two, end: done }
 "#;
     let published = client.publish(text, "story").await?;
-    let warned = published
-        .problems
-        .iter()
-        .filter(|p| p.warning && p.line > 0);
-    ensure!(
-        warned.count() == 2,
-        "there is no relay, and no template: {:?}",
-        published.problems
-    );
+    let warned = published.problems.iter().filter(|p| p.warning && p.line > 0);
+    ensure!(warned.count() == 2, "there is no relay, and no template: {:?}", published.problems);
     let who = customer("ann");
     send(&client, signal("a.start", &who, "s")).await?;
-    until_execution(&client, &who, "others", "owes nothing", |e| {
-        e.owed.is_empty()
-    })
-    .await?;
+    until_execution(&client, &who, "others", "owes nothing", |e| e.owed.is_empty()).await?;
     let happened = events(&timeline(&client, &who, "others").await?);
     let mut outcomes = Vec::new();
     for (_, _, what) in &happened {
         if let What::Settled(settled) = what {
-            outcomes.push(
-                match settled.outcome.as_ref().and_then(|o| o.outcome.as_ref()) {
-                    Some(action_outcome::Outcome::Skipped(why)) => format!("skipped: {why}"),
-                    Some(action_outcome::Outcome::Done(how)) => format!("done: {how}"),
-                    other => format!("{other:?}"),
-                },
-            );
+            outcomes.push(match settled.outcome.as_ref().and_then(|o| o.outcome.as_ref()) {
+                Some(action_outcome::Outcome::Skipped(why)) => format!("skipped: {why}"),
+                Some(action_outcome::Outcome::Done(how)) => format!("done: {how}"),
+                other => format!("{other:?}"),
+            });
         }
     }
     outcomes.sort();

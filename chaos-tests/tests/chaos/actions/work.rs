@@ -52,17 +52,12 @@ async fn a_busy_worker_loses_no_calls() -> Result<()> {
     let client = server.client()?;
     publish(&client, CHECK).await?;
     let names: Vec<_> = (0..60).map(|n| format!("c{n}")).collect();
-    let worker = client
-        .worker(["score"])
-        .capacity(8)
-        .lease(Duration::from_secs(3_600));
+    let worker = client.worker(["score"]).capacity(8).lease(Duration::from_secs(3_600));
     let working = tokio::spawn(worker.run(async |_| Ok(json!({ "points": 700 }))));
     futures::future::try_join_all(names.iter().map(|name| ask(&client, name, 1))).await?;
     for name in &names {
-        until_execution(&client, &customer(name), "check", "is good", |e| {
-            e.stage == "good"
-        })
-        .await?;
+        until_execution(&client, &customer(name), "check", "is good", |e| e.stage == "good")
+            .await?;
     }
     working.abort();
     Ok(())
@@ -76,11 +71,7 @@ async fn a_worker_handles_calls_and_a_person_completes_the_remaining_task() -> R
     let worker = client.worker(["score"]).capacity(4).named("scorer");
     let working = tokio::spawn(worker.run(async |call: Call| {
         let data: Value = serde_json::from_slice(&call.data).map_err(|e| e.to_string())?;
-        let amount: u64 = data["amount"]
-            .as_str()
-            .unwrap_or_default()
-            .parse()
-            .unwrap_or(0);
+        let amount: u64 = data["amount"].as_str().unwrap_or_default().parse().unwrap_or(0);
         match (amount, call.attempt) {
             (7, 1) => Err("not today".to_owned()),
             _ => Ok(json!({ "points": 1_000 - amount })),
@@ -90,16 +81,10 @@ async fn a_worker_handles_calls_and_a_person_completes_the_remaining_task() -> R
         ask(&client, who, amount).await?;
     }
     for who in ["ann", "cleo"] {
-        until_execution(&client, &customer(who), "check", "is good", |e| {
-            e.stage == "good"
-        })
-        .await?;
+        until_execution(&client, &customer(who), "check", "is good", |e| e.stage == "good").await?;
     }
     let bob = customer("bob");
-    until_execution(&client, &bob, "check", "waits for a person", |e| {
-        e.stage == "by_hand"
-    })
-    .await?;
+    until_execution(&client, &bob, "check", "waits for a person", |e| e.stage == "by_hand").await?;
     working.abort();
 
     let tasks = client.tasks("underwriting", "", 0).await?.tasks;
@@ -109,9 +94,7 @@ async fn a_worker_handles_calls_and_a_person_completes_the_remaining_task() -> R
     ensure!(due == 2 * 86_400 * 1_000_000, "{due}");
     let eve = Command::new("eve", "");
     client.claim_task(&task.id, "eve", &eve).await?;
-    let taken = client
-        .claim_task(&task.id, "dan", &Command::new("dan", "mine"))
-        .await;
+    let taken = client.claim_task(&task.id, "dan", &Command::new("dan", "mine")).await;
     ensure!(taken.is_err(), "two have it");
     // The task's assignee survives a crash.
     server.kill()?;
@@ -127,18 +110,12 @@ async fn a_worker_handles_calls_and_a_person_completes_the_remaining_task() -> R
     let yes = json!("yes");
     // Reusing a command ID has no effect, even if the command is different.
     let repeated = client.complete_task(&listed[0].id, Ok(&yes), &eve).await?;
-    ensure!(
-        repeated.duplicate && repeated.content_differs,
-        "{repeated:?}"
-    );
+    ensure!(repeated.duplicate && repeated.content_differs, "{repeated:?}");
     let eve = Command::new("eve", "looked at it");
-    let done = client
-        .complete_task(&listed[0].id, Ok(&json!("yes")), &eve)
-        .await?;
+    let done = client.complete_task(&listed[0].id, Ok(&json!("yes")), &eve).await?;
     ensure!(done.execution.is_some_and(|e| e.stage == "good"));
-    let again = client
-        .complete_task(&listed[0].id, Ok(&json!("no")), &Command::new("dan", ""))
-        .await;
+    let again =
+        client.complete_task(&listed[0].id, Ok(&json!("no")), &Command::new("dan", "")).await;
     ensure!(again.is_err(), "settled twice");
     ensure!(client.tasks("", "", 0).await?.tasks.is_empty());
     Ok(())
@@ -149,10 +126,7 @@ async fn worker(
     server: &str,
     capacity: u32,
     lease_ms: u32,
-) -> Result<(
-    mpsc::Sender<WorkRequest>,
-    Streaming<sojourn_client::wire::WorkResponse>,
-)> {
+) -> Result<(mpsc::Sender<WorkRequest>, Streaming<sojourn_client::wire::WorkResponse>)> {
     let (say, outgoing) = mpsc::channel(16);
     let subscribe = Subscribe {
         names: vec!["score".into()],
@@ -163,14 +137,9 @@ async fn worker(
     };
     let what = Some(WorkerMessage::Subscribe(subscribe));
     say.send(WorkRequest { what }).await?;
-    let channel = tonic::transport::Endpoint::from_shared(server.to_owned())?
-        .connect()
-        .await?;
+    let channel = tonic::transport::Endpoint::from_shared(server.to_owned())?.connect().await?;
     let outgoing = tokio_stream::wrappers::ReceiverStream::new(outgoing);
-    let heard = WorkersClient::new(channel)
-        .work(outgoing)
-        .await?
-        .into_inner();
+    let heard = WorkersClient::new(channel).work(outgoing).await?.into_inner();
     Ok((say, heard))
 }
 
@@ -186,9 +155,7 @@ fn done(call: &Call, points: u32) -> WorkRequest {
     let result = json!({ "points": points }).to_string();
     let what = Some(call_result::What::Done(result.into()));
     let id = call.id.clone();
-    WorkRequest {
-        what: Some(WorkerMessage::Result(CallResult { id, what })),
-    }
+    WorkRequest { what: Some(WorkerMessage::Result(CallResult { id, what })) }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -225,10 +192,7 @@ async fn an_expired_call_is_reassigned_and_its_late_result_is_rejected() -> Resu
     }
     other.send(done(&again, 900)).await?;
     for who in ["ann", "bob"] {
-        until_execution(&client, &customer(who), "check", "is good", |e| {
-            e.stage == "good"
-        })
-        .await?;
+        until_execution(&client, &customer(who), "check", "is good", |e| e.stage == "good").await?;
     }
     Ok(())
 }
@@ -241,10 +205,7 @@ async fn workers_on_one_node_handle_all_calls_while_owners_crash() -> Result<()>
     publish(&client, CHECK).await?;
     let calls = Arc::new(AtomicUsize::new(0));
     let counted = calls.clone();
-    let worker = client
-        .worker(["score"])
-        .capacity(16)
-        .lease(Duration::from_secs(2));
+    let worker = client.worker(["score"]).capacity(16).lease(Duration::from_secs(2));
     let working = tokio::spawn(worker.run(move |_| {
         counted.fetch_add(1, Ordering::Relaxed);
         async { Ok(json!({ "points": 700 })) }
@@ -263,12 +224,7 @@ async fn workers_on_one_node_handle_all_calls_while_owners_crash() -> Result<()>
     working.abort();
     let calls = calls.load(Ordering::Relaxed);
     ensure!(calls >= MANY, "{calls} calls");
-    ensure!(
-        execution(&client, &customer("c0"), "check")
-            .await?
-            .incident
-            .is_none()
-    );
+    ensure!(execution(&client, &customer("c0"), "check").await?.incident.is_none());
     Ok(())
 }
 
@@ -280,10 +236,7 @@ async fn the_example_with_email_a_program_and_a_person_runs_with_one_command() -
         return Ok(());
     };
     let run = tokio::process::Command::new(python)
-        .arg(concat!(
-            env!("CARGO_MANIFEST_DIR"),
-            "/../examples/credit/run.py"
-        ))
+        .arg(concat!(env!("CARGO_MANIFEST_DIR"), "/../examples/credit/run.py"))
         .env("SOJOURN_BIN", sojourn_chaos_tests::binary::sojourn()?)
         .kill_on_drop(true)
         .output();
@@ -316,11 +269,7 @@ async fn a_python_worker_generated_from_the_schemas_handles_calls() -> Result<()
     let root = concat!(env!("CARGO_MANIFEST_DIR"), "/..");
     let worker = tokio::process::Command::new(python)
         .arg(format!("{root}/chaos-tests/python/worker.py"))
-        .args([
-            server.url().trim_start_matches("http://"),
-            &format!("{root}/proto/proto"),
-            "10",
-        ])
+        .args([server.url().trim_start_matches("http://"), &format!("{root}/proto/proto"), "10"])
         .kill_on_drop(true)
         .output();
     let worker = tokio::time::timeout(Duration::from_secs(60), worker).await??;

@@ -12,10 +12,7 @@ use sojourn_client::{Client, History, wire};
 
 /// The values in each card's table.
 async fn values(client: &Client, text: &str) -> Result<Value> {
-    let request = wire::RunDashboardRequest {
-        text: text.to_owned(),
-        ..Default::default()
-    };
+    let request = wire::RunDashboardRequest { text: text.to_owned(), ..Default::default() };
     let mut tables = Vec::new();
     for card in client.run_dashboard(request).await?.cards {
         ensure!(card.error.is_empty(), "{}: {}", card.title, card.error);
@@ -52,14 +49,11 @@ async fn a_card_depends_neither_on_when_it_was_saved_nor_on_how_events_arrived()
     let client = server.client()?;
     for seed in 0..2 {
         let names = ["early", "late", "file", "hook", "upload"].map(|name| format!("{name}{seed}"));
-        let [early, late, file, hooked, uploaded] = names
-            .each_ref()
-            .map(|name| client.with_workspace(name.as_str()));
+        let [early, late, file, hooked, uploaded] =
+            names.each_ref().map(|name| client.with_workspace(name.as_str()));
         for client in [&early, &late, &file, &hooked, &uploaded] {
             link_identifiers(client).await?;
-            client
-                .publish_paths("paths: all\ntouchpoints: [cart, paid]", "", "test")
-                .await?;
+            client.publish_paths("paths: all\ntouchpoints: [cart, paid]", "", "test").await?;
         }
         early.put_dashboard(SALES, None, "test").await?;
         let hook = folder.path().join("hook.yaml");
@@ -69,17 +63,12 @@ async fn a_card_depends_neither_on_when_it_was_saved_nor_on_how_events_arrived()
         let mut uploads =
             ["crm", "visitor"].map(|name| (name, "id,who,type,time,amount,source\n".to_owned()));
         let mut rng = StdRng::seed_from_u64(seed);
-        let (mut signals, mut csv) = (
-            Vec::new(),
-            "id,crm,visitor,type,time,amount,source\n".to_owned(),
-        );
+        let (mut signals, mut csv) =
+            (Vec::new(), "id,crm,visitor,type,time,amount,source\n".to_owned());
         for id in 0..60 {
             let person = rng.random_range(0..8);
             let (identifiers, cells) = match rng.random_range(0..5) {
-                0 => (
-                    format!("crm=c{person} visitor=v{person}"),
-                    format!("c{person},v{person}"),
-                ),
+                0 => (format!("crm=c{person} visitor=v{person}"), format!("c{person},v{person}")),
                 1 | 2 => (format!("crm=c{person}"), format!("c{person},")),
                 _ => (format!("visitor=v{person}"), format!(",v{person}")),
             };
@@ -89,14 +78,9 @@ async fn a_card_depends_neither_on_when_it_was_saved_nor_on_how_events_arrived()
             let time = Timestamp::from_second(1_768_500_000 + 130_000 * id)?;
             csv += &format!("{id},{cells},{kind},{time},{amount},{source}\n");
             let data = json!({ "amount": amount, "source": source });
-            let one = signal(kind, &id.to_string(), &identifiers)
-                .time(time)
-                .data(&data)?;
+            let one = signal(kind, &id.to_string(), &identifiers).time(time).data(&data)?;
             let mut body = json!({ "id": id.to_string(), "kind": kind, "time": time.to_string(), "amount": amount, "source": source });
-            for (name, value) in identifiers
-                .split(' ')
-                .filter_map(|pair| pair.split_once('='))
-            {
+            for (name, value) in identifiers.split(' ').filter_map(|pair| pair.split_once('=')) {
                 body[name] = json!(value);
             }
             post(&url, &[], &body).await?;
@@ -126,18 +110,8 @@ async fn a_card_depends_neither_on_when_it_was_saved_nor_on_how_events_arrived()
         let path = folder.path().join("events.csv").display().to_string();
         std::fs::write(&path, csv)?;
         let flags = "--json --history --no-resume --id id --customer crm=crm --customer visitor=visitor --type type --time time";
-        let command = [
-            "--workspace",
-            names[2].as_str(),
-            "signal",
-            "import",
-            path.as_str(),
-        ];
-        json(
-            &server
-                .run(Vec::from_iter(command.into_iter().chain(flags.split(' '))))
-                .await?,
-        )?;
+        let command = ["--workspace", names[2].as_str(), "signal", "import", path.as_str()];
+        json(&server.run(Vec::from_iter(command.into_iter().chain(flags.split(' ')))).await?)?;
 
         let expected = values(&early, SALES).await?;
         ensure!(expected[1][0].as_f64() > Some(0.0), "{expected}");
@@ -176,22 +150,11 @@ async fn executions_count_by_their_own_outcome_and_at_its_event_time() -> Result
     for (hour, (kind, who)) in (0_i64..).zip(events) {
         let one = signal(kind, &hour.to_string(), who)
             .time(Timestamp::now() - SignedDuration::from_hours(500 - hour));
-        send(
-            &client,
-            if hour < 4 {
-                one.history(History::Last)
-            } else {
-                one
-            },
-        )
-        .await?;
+        send(&client, if hour < 4 { one.history(History::Last) } else { one }).await?;
     }
     // In the next version, buying is no longer the end, so Cy is in progress.
-    publish(
-        &client,
-        &BROWSE.replace("end: converted", "transitions: [{ to: gone, on: left }]"),
-    )
-    .await?;
+    publish(&client, &BROWSE.replace("end: converted", "transitions: [{ to: gone, on: left }]"))
+        .await?;
     for kind in ["visit", "paid"] {
         send(&client, signal(kind, kind, "crm=cy")).await?;
     }
@@ -204,22 +167,12 @@ cards:
     let found = values(&client, cards).await?;
     ensure!(found == json!([[4.0], [1.0 / 3.0], [1.0]]), "{found}");
     for (days, entered, exited) in [(7, 1, 0), (30, 4, 3)] {
-        let request = wire::GetDailyCountsRequest {
-            days,
-            ..Default::default()
-        };
-        let period = client
-            .daily_counts(request)
-            .await?
-            .current
-            .unwrap_or_default();
+        let request = wire::GetDailyCountsRequest { days, ..Default::default() };
+        let period = client.daily_counts(request).await?.current.unwrap_or_default();
         let home = period.total.unwrap_or_default();
         let filter = wire::ExecutionFilter {
             ended_by_event_time: true,
-            ended: vec![wire::TimeRange {
-                from: Some(period.from),
-                to: None,
-            }],
+            ended: vec![wire::TimeRange { from: Some(period.from), to: None }],
             ..Default::default()
         };
         let listed = client.count(filter, false).await?.count;
@@ -267,10 +220,7 @@ cards:
   - { title: Doubled, type: number, metric: sum, variable: a, variables: { a: signal.data.amount * 2 }, activities: placed }
   - { title: Ann, type: number, variables: { p: signal.attributes.plan }, where: { customer.email: ann@example.org, vars.p: plus } }";
     let found = values(&client, cards).await?;
-    ensure!(
-        found == json!([[915.0], [915.0], [2.0], [1840.0], [1.0]]),
-        "{found}"
-    );
+    ensure!(found == json!([[915.0], [915.0], [2.0], [1840.0], [1.0]]), "{found}");
     // The payment counts whichever of its orders is selected.
     for order in [1, 2] {
         let cards = format!(
@@ -315,11 +265,7 @@ stages:
     let found = client.experiments("offer", None).await?;
     let period = &found[0].periods[0];
     let goals: u64 = period.groups.iter().map(|group| group.goals).sum();
-    let orders: u64 = period.metrics[0]
-        .groups
-        .iter()
-        .map(|group| group.signals)
-        .sum();
+    let orders: u64 = period.metrics[0].groups.iter().map(|group| group.signals).sum();
     ensure!((goals, orders) == (3, 3), "{period:?}");
     Ok(())
 }

@@ -54,11 +54,7 @@ async fn fill(client: &Client) -> Result<()> {
         ("dan", "paid", "03T11", json!({ "amount": 40 })),
     ];
     for (who, kind, time, data) in events {
-        let event = signal(
-            &format!("shop.{kind}"),
-            &customer(who),
-            &format!("{who}{kind}"),
-        );
+        let event = signal(&format!("shop.{kind}"), &customer(who), &format!("{who}{kind}"));
         let time: Timestamp = format!("2020-03-{time}:00Z").parse()?;
         send(client, event.time(time).data(&data)?).await?;
     }
@@ -96,9 +92,7 @@ async fn delivered(
     until("the report is sent", Duration::from_secs(90), async || {
         let dashboards = client.dashboards().await.unwrap_or_default();
         let dashboard = dashboards.into_iter().find(|one| one.name == name);
-        let all = dashboard
-            .and_then(|one| one.schedule)
-            .map(|one| one.deliveries);
+        let all = dashboard.and_then(|one| one.schedule).map(|one| one.deliveries);
         Ok(all.filter(|all| !all.is_empty() && all.iter().all(&holds)))
     })
     .await
@@ -117,67 +111,31 @@ async fn cards_have_the_right_numbers_in_any_time_zone_and_in_an_email() -> Resu
     };
     let cards = run("").await?.cards;
     assert_eq!(rows(&cards[0]), ["All: 1,240.50"], "{cards:?}");
-    let days = [
-        "2020-03-01: 1",
-        "2020-03-02: 0",
-        "2020-03-03: 2",
-        "2020-03-04: 0",
-        "All: 3",
-    ];
+    let days = ["2020-03-01: 1", "2020-03-02: 0", "2020-03-03: 2", "2020-03-04: 0", "All: 3"];
     assert_eq!(rows(&cards[1]), days);
-    assert_eq!(
-        rows(&cards[2]),
-        ["pro: 600.25", "Not set: 40", "All: 413.50"]
-    );
-    let funnel = [
-        "pro: 2, 2, 100%, 0, 0",
-        "Not set: 1, 0, 0%, 0, 1",
-        "All: 3, 2, 66.7%, 0, 1",
-    ];
+    assert_eq!(rows(&cards[2]), ["pro: 600.25", "Not set: 40", "All: 413.50"]);
+    let funnel = ["pro: 2, 2, 100%, 0, 0", "Not set: 1, 0, 0%, 0, 1", "All: 3, 2, 66.7%, 0, 1"];
     assert_eq!(rows(&cards[3]), funnel);
-    let credit = [
-        "ad: 1, 1,000.50",
-        "cart: 1, 200",
-        "No channel: 1, 40",
-        "All: 3, 1,240.50",
-    ];
+    let credit = ["ad: 1, 1,000.50", "cart: 1, 200", "No channel: 1, 40", "All: 3, 1,240.50"];
     assert_eq!(rows(&cards[4]), credit);
     let tokyo = rows(&run("Asia/Tokyo").await?.cards[1]);
     assert_eq!(tokyo[..2], ["2020-03-01: 0", "2020-03-02: 1"]);
-    ensure!(
-        shop.run(&["dashboard", "run", "sales"])
-            .await?
-            .contains("1,240.50")
-    );
+    ensure!(shop.run(&["dashboard", "run", "sales"]).await?.contains("1,240.50"));
 
     let to = "ann@example.org,ANN@example.org";
-    shop.run(&["dashboard", "send", "sales", "--to", to])
-        .await?;
+    shop.run(&["dashboard", "send", "sales", "--to", to]).await?;
     let subject = "Sales <b>& more</b>: 2020-03-01 to 2020-03-04";
     assert_eq!(shop.subjects("ann@example.org"), [subject]);
     let got = shop.relay.got();
     assert_eq!(got.len(), 1);
     let html = got[0].part("text/html");
-    ensure!(
-        html.contains("1,240.50") && html.contains("Sales &lt;b&gt;&amp; more"),
-        "{html}"
-    );
-    ensure!(
-        got[0]
-            .part("text/plain")
-            .contains("/w/default/analytics/sales")
-    );
+    ensure!(html.contains("1,240.50") && html.contains("Sales &lt;b&gt;&amp; more"), "{html}");
+    ensure!(got[0].part("text/plain").contains("/w/default/analytics/sales"));
     Box::pin(calculations::match_the_raw_events(&shop)).await?;
     Box::pin(properties::are_those_of_each_event(&shop)).await?;
     shop.relay.refuse("gone", "550 no such user");
     let refused = ["dashboard", "send", "sales", "--to", "gone@example.org"];
-    ensure!(
-        shop.server
-            .commands()
-            .ends(1, &refused)
-            .await?
-            .contains("no such user")
-    );
+    ensure!(shop.server.commands().ends(1, &refused).await?.contains("no such user"));
     shop.run(&["sending", "pause"]).await?;
     let error = shop.server.commands().ends(1, &refused).await?;
     ensure!(error.contains("sending is paused"), "{error}");
@@ -191,10 +149,7 @@ async fn files_are_validated_and_listed_in_order() -> Result<()> {
     for (card, cause) in [
         ("type: pie", "pie"),
         ("type: number, colour: red", "colour"),
-        (
-            "type: number, steps: [a]",
-            "`steps` does not apply to number cards",
-        ),
+        ("type: number, steps: [a]", "`steps` does not apply to number cards"),
         ("type: number, metric: sum", "`variable`"),
         ("type: number, period: soon", "not a valid period"),
         ("type: number, filter: { hass: a }", "hass"),
@@ -203,28 +158,13 @@ async fn files_are_validated_and_listed_in_order() -> Result<()> {
         ("type: attribution, model: magic", "first_touch"),
         ("type: cohort, compare: year", "cannot be compared"),
         ("type: number, period: all, compare: previous", "no start"),
-        (
-            "type: number, compare: week",
-            "`compare` cannot be \"week\"",
-        ),
+        ("type: number, compare: week", "`compare` cannot be \"week\""),
         ("type: number, formula: a", "set both keys"),
         ("type: number, formula: a / b, terms: { a: {} }", "uses `b`"),
-        (
-            "type: number, formula: a, terms: { a: {}, n: {} }",
-            "term `n`",
-        ),
-        (
-            "type: number, formula: a > 1, terms: { a: {} }",
-            "operators",
-        ),
-        (
-            "type: number, formula: a, terms: { a: { metric: sum } }",
-            "term a",
-        ),
-        (
-            "type: number, formula: a, terms: { a: {} }, metric: events",
-            "move",
-        ),
+        ("type: number, formula: a, terms: { a: {}, n: {} }", "term `n`"),
+        ("type: number, formula: a > 1, terms: { a: {} }", "operators"),
+        ("type: number, formula: a, terms: { a: { metric: sum } }", "term a"),
+        ("type: number, formula: a, terms: { a: {} }, metric: events", "move"),
         ("type: cohort, stages_of: j, of: customers", "follows paths"),
         ("type: cohort, return: []", "need an activity"),
         ("type: number, where: { currency: EUR }", "event.FIELD"),
@@ -232,10 +172,7 @@ async fn files_are_validated_and_listed_in_order() -> Result<()> {
         ("type: number, paths: p, messages: true", "one data source"),
         ("type: funnel, steps: [{ was: a }]", "`is` and `where`"),
         ("type: funnel, steps: [a], split_at: last", "name one"),
-        (
-            "type: funnel, steps: [a], split: event.a, split_at: 2",
-            "from 1 to 1",
-        ),
+        ("type: funnel, steps: [a], split: event.a, split_at: 2", "from 1 to 1"),
         ("type: time_to_convert, steps: [a]", "2 to 20"),
         ("type: attribution, channel: source", "`channel`"),
         ("type: emails, paths: p", "does not apply"),
@@ -254,17 +191,8 @@ async fn files_are_validated_and_listed_in_order() -> Result<()> {
     let broken = "{ dashboard: b, position: -1, cards: [{ title: T, type: number, paths: gone }, { title: U, type: number }] }";
     let saved = client.put_dashboard(broken, Some(0), "test").await?;
     ensure!(saved.warnings[0].contains("gone"));
-    ensure!(
-        !client
-            .put_dashboard("dashboard: b", Some(0), "test")
-            .await?
-            .saved
-    );
-    let printed = shop
-        .server
-        .commands()
-        .ends(1, &["dashboard", "run", "b"])
-        .await?;
+    ensure!(!client.put_dashboard("dashboard: b", Some(0), "test").await?.saved);
+    let printed = shop.server.commands().ends(1, &["dashboard", "run", "b"]).await?;
     ensure!(printed.contains("1 of 2 cards"), "{printed}");
 
     let file = shop.server.scratch().join("a.yaml");
@@ -282,44 +210,22 @@ async fn files_are_validated_and_listed_in_order() -> Result<()> {
         ("dashboard: b", "`dashboard` appears twice"),
     ] {
         std::fs::write(&file, format!("dashboard: a\n{rest}\n"))?;
-        let printed = shop
-            .server
-            .commands()
-            .ends(1, &["dashboard", "put", &name])
-            .await?;
+        let printed = shop.server.commands().ends(1, &["dashboard", "put", &name]).await?;
         says(&printed, "a.yaml: line 2, column ")?;
         says(&printed, message)?;
     }
     let run = ["dashboard", "run", "--file", &name];
-    says(
-        &shop.server.commands().ends(1, &run).await?,
-        "a.yaml: line 2",
-    )?;
+    says(&shop.server.commands().ends(1, &run).await?, "a.yaml: line 2")?;
     std::fs::write(&file, "# Kept\ndashboard: a\n")?;
-    shop.run(&["dashboard", "put", &file.to_string_lossy()])
-        .await?;
-    ensure!(
-        shop.run(&["dashboard", "show", "a"])
-            .await?
-            .contains("# Kept")
-    );
+    shop.run(&["dashboard", "put", &file.to_string_lossy()]).await?;
+    ensure!(shop.run(&["dashboard", "show", "a"]).await?.contains("# Kept"));
     let listed = shop.server.commands().json(&["dashboard", "list"]).await?;
     assert_eq!([&listed[0]["name"], &listed[1]["name"]], ["b", "a"]);
 
-    let monthly = [
-        "dashboard",
-        "schedule",
-        "a",
-        "--to",
-        "a@example.org",
-        "--every",
-        "month",
-    ];
+    let monthly = ["dashboard", "schedule", "a", "--to", "a@example.org", "--every", "month"];
     shop.run(&monthly).await?;
     shop.run(&["dashboard", "delete", "a"]).await?;
-    let again = client
-        .put_dashboard("dashboard: a", Some(0), "test")
-        .await?;
+    let again = client.put_dashboard("dashboard: a", Some(0), "test").await?;
     assert_eq!(again.dashboard.context("it is saved")?.schedule, None);
     Ok(())
 }
@@ -333,13 +239,8 @@ async fn a_scheduled_report_arrives_once_despite_refusals_and_restarts() -> Resu
     fill(&client).await?;
     relay.refuse("bob", "451 try again later");
     let schedule = soon(&["ann@example.org", "bob@example.org"]);
-    client
-        .schedule_dashboard("sales", Some(schedule.clone()), "test")
-        .await?;
-    delivered(&client, "sales", |one| {
-        one.sent || one.error.contains("451")
-    })
-    .await?;
+    client.schedule_dashboard("sales", Some(schedule.clone()), "test").await?;
+    delivered(&client, "sales", |one| one.sent || one.error.contains("451")).await?;
     eventually("Ann has the report", || !relay.got().is_empty()).await?;
 
     // Bob's retry happens after the restart, which shows that the new owner has looked at the schedule.
@@ -359,31 +260,17 @@ async fn a_scheduled_report_arrives_once_despite_refusals_and_restarts() -> Resu
     client.put_dashboard(EMPTY, None, "test").await?;
     let later = soon(&["ann@example.org", "bob@example.org"]);
     let is_same_day = later.at > schedule.at;
-    let marker = DashboardSchedule {
-        to: vec!["cyd@example.org".to_owned()],
-        ..later.clone()
-    };
+    let marker = DashboardSchedule { to: vec!["cyd@example.org".to_owned()], ..later.clone() };
     if is_same_day {
-        client
-            .schedule_dashboard("sales", Some(later), "test")
-            .await?;
+        client.schedule_dashboard("sales", Some(later), "test").await?;
     }
-    client
-        .schedule_dashboard("empty", Some(marker), "test")
-        .await?;
+    client.schedule_dashboard("empty", Some(marker), "test").await?;
     delivered(&client, "empty", |one| one.sent).await?;
 
     let got = relay.got();
     let recipients: Vec<&str> = got.iter().map(|mail| mail.to.as_str()).collect();
-    assert_eq!(
-        recipients,
-        ["ann@example.org", "bob@example.org", "cyd@example.org"]
-    );
-    ensure!(
-        got[..2]
-            .iter()
-            .all(|mail| mail.part("text/plain").contains("1,240.50"))
-    );
+    assert_eq!(recipients, ["ann@example.org", "bob@example.org", "cyd@example.org"]);
+    ensure!(got[..2].iter().all(|mail| mail.part("text/plain").contains("1,240.50")));
     Ok(())
 }
 
@@ -392,17 +279,10 @@ async fn only_administrators_send_reports_outside_the_workspace() -> Result<()> 
     let relay = MailRelay::listen(0).await?;
     let guarded = Guarded::start_with(1, with_relay(Setup::default(), &relay.url())).await?;
     let admin = guarded.admin()?;
-    let [kim, lee, dev, guest] = [
-        "kim@x.example",
-        "lee@x.example",
-        "dev@x.example",
-        "guest@y.example",
-    ];
+    let [kim, lee, dev, guest] =
+        ["kim@x.example", "lee@x.example", "dev@x.example", "guest@y.example"];
     for (email, profile) in [(kim, "viewer"), (lee, "viewer"), (dev, "developer")] {
-        let request = InviteRequest {
-            link_only: true,
-            ..invitation("default", email, profile)
-        };
+        let request = InviteRequest { link_only: true, ..invitation("default", email, profile) };
         admin.invite(request).await?;
     }
     admin.put_dashboard(EMPTY, None, "test").await?;
@@ -416,9 +296,7 @@ async fn only_administrators_send_reports_outside_the_workspace() -> Result<()> 
         (&writer, kim, "reports.read"),
     ] {
         let client = guarded.client(token)?;
-        let scheduled = client
-            .schedule_dashboard("empty", Some(soon(&[to])), "")
-            .await;
+        let scheduled = client.schedule_dashboard("empty", Some(soon(&[to])), "").await;
         let error = scheduled.err().context("the schedule was accepted")?;
         ensure!(error.to_string().contains(missing), "{error}");
         let send = ["dashboard", "send", "empty", "--to", to];
@@ -429,26 +307,15 @@ async fn only_administrators_send_reports_outside_the_workspace() -> Result<()> 
     // A guest that an administrator added may stay, but a member who leaves gets no more reports, even if an
     // administrator saves the schedule again.
     let far = |to: &[&str]| DashboardSchedule {
-        at: (Timestamp::now() + SignedDuration::from_hours(2))
-            .strftime("%H:%M")
-            .to_string(),
+        at: (Timestamp::now() + SignedDuration::from_hours(2)).strftime("%H:%M").to_string(),
         ..soon(to)
     };
-    admin
-        .schedule_dashboard("empty", Some(far(&[guest])), "")
-        .await?;
+    admin.schedule_dashboard("empty", Some(far(&[guest])), "").await?;
     let standard = guarded.client(&standard)?;
-    standard
-        .schedule_dashboard("empty", Some(far(&[guest, kim, lee])), "")
-        .await?;
+    standard.schedule_dashboard("empty", Some(far(&[guest, kim, lee])), "").await?;
     admin.remove_person("default", lee, false).await?;
-    admin
-        .schedule_dashboard("empty", Some(soon(&[guest, kim, lee])), "")
-        .await?;
-    delivered(&admin, "empty", |one| {
-        one.sent || one.error.contains("no longer")
-    })
-    .await?;
+    admin.schedule_dashboard("empty", Some(soon(&[guest, kim, lee])), "").await?;
+    delivered(&admin, "empty", |one| one.sent || one.error.contains("no longer")).await?;
     let mut recipients: Vec<String> = relay.got().into_iter().map(|mail| mail.to).collect();
     recipients.sort();
     assert_eq!(recipients, [guest, kim]);

@@ -42,18 +42,12 @@ async fn days_start_at_midnight_in_the_time_zone_and_survive_a_restart() -> Resu
     let times = [-DAY - 20 * HOUR, -10 * HOUR, -1, 0, HOUR];
     for (who, after) in ["a", "b", "c", "d", "e"].into_iter().zip(times) {
         let time = Timestamp::from_microsecond(midnight + after)?;
-        send(
-            &client,
-            signal("sale.opened", &customer(who), "1").time(time),
-        )
-        .await?;
+        send(&client, signal("sale.opened", &customer(who), "1").time(time)).await?;
     }
     // Tokyo's day starts nine hours earlier, and Delhi's five and a half.
-    for (zone, expected, start) in [
-        ("UTC", [1, 2, 2], 0),
-        ("Asia/Tokyo", [1, 1, 3], -9),
-        ("Asia/Kolkata", [1, 1, 3], -5),
-    ] {
+    for (zone, expected, start) in
+        [("UTC", [1, 2, 2], 0), ("Asia/Tokyo", [1, 1, 3], -9), ("Asia/Kolkata", [1, 1, 3], -5)]
+    {
         let request = GetDailyCountsRequest {
             time_zone: zone.to_owned(),
             days: 2,
@@ -77,21 +71,11 @@ async fn days_start_at_midnight_in_the_time_zone_and_survive_a_restart() -> Resu
         cli.ends(0, &erase).await?;
     }
     ensure!(totals(&client).await? == [5, 3, 1, 0]);
-    let daily = cli
-        .json(&["execution", "daily", "--journey", "sale"])
-        .await?;
-    ensure!(
-        daily["current"]["journeys"]["sale"]["entered"] == 5,
-        "{daily}"
-    );
-    let other = cli
-        .json(&["execution", "daily", "--journey", "other"])
-        .await?;
+    let daily = cli.json(&["execution", "daily", "--journey", "sale"]).await?;
+    ensure!(daily["current"]["journeys"]["sale"]["entered"] == 5, "{daily}");
+    let other = cli.json(&["execution", "daily", "--journey", "other"]).await?;
     ensure!(other["current"]["total"]["entered"] == 0, "{other}");
-    says(
-        &cli.ends(1, &["execution", "daily", "--days", "91"]).await?,
-        "at most 90",
-    )?;
+    says(&cli.ends(1, &["execution", "daily", "--days", "91"]).await?, "at most 90")?;
 
     for place in 0..3 {
         cluster.stop(place).await?;

@@ -34,12 +34,7 @@ stages:
 /// A CSV log of orders, with a start time and a lifecycle state for each step.
 fn orders() -> String {
     let mut text = "Order,Step,Time,Begun,State,Amount,Country\n".to_owned();
-    let steps = [
-        "Take Order",
-        "Check (credit)",
-        "Check (credit)",
-        "Send bill",
-    ];
+    let steps = ["Take Order", "Check (credit)", "Check (credit)", "Send bill"];
     for order in 0..12 {
         for (at, step) in steps.iter().take(1 + order % 4).enumerate() {
             let minute = 5 * at + order;
@@ -72,19 +67,9 @@ async fn a_server_reports_as_the_file_does() -> Result<()> {
         Ok(String::from_utf8(ended.stdout)?)
     };
     let log = write("orders.csv", &orders())?;
-    let columns = [
-        "--customer",
-        "order=Order",
-        "--type",
-        "Step",
-        "--time",
-        "Time",
-    ];
-    let import = [
-        &["signal", "import", "--no-resume", "--paths", "log", &log][..],
-        &columns,
-    ]
-    .concat();
+    let columns = ["--customer", "order=Order", "--type", "Step", "--time", "Time"];
+    let import =
+        [&["signal", "import", "--no-resume", "--paths", "log", &log][..], &columns].concat();
     run(&import).await?;
     // Reports can refer to activities and columns by their names in the file.
     for config in [
@@ -106,10 +91,9 @@ async fn a_server_reports_as_the_file_does() -> Result<()> {
     }
     let (definition, journey) = (write("d.yaml", DEFINITION)?, write("j.yaml", JOURNEY)?);
     let elsewhere = r#"{ "not": { "vars": { "land": "NL" } } }"#;
-    for (flag, file, filter) in [
-        ("--definition", &definition, elsewhere),
-        ("--model", &journey, "{}"),
-    ] {
+    for (flag, file, filter) in
+        [("--definition", &definition, elsewhere), ("--model", &journey, "{}")]
+    {
         let asked = ["path", "report", flag, file, "--filter", filter];
         let asked = [&asked[..], &["--report", "dfg,conformance"]].concat();
         let of_file = run(&[&asked[..], &[&log], &columns].concat()).await?;
@@ -117,29 +101,18 @@ async fn a_server_reports_as_the_file_does() -> Result<()> {
         ensure!(of_file == of_server, "{of_file}\n{of_server}");
         ensure!(of_file.contains("\"Send bill\""), "{of_file}");
     }
-    let known = [
-        "path",
-        "customers",
-        "--variable",
-        "land=signal.data.Country",
-    ];
+    let known = ["path", "customers", "--variable", "land=signal.data.Country"];
     let known =
         run(&[&known[..], &["--filter", r#"{ "vars": { "land": "BE" } }"#]].concat()).await?;
     ensure!(known.contains("BE") && !known.contains("NL"), "{known}");
     run(&["path", "publish", &definition]).await?;
     run(&["path", "merge", "log", "orders", "--into", "both"]).await?;
     let both = run(&["path", "customers", "--definition", "both"]).await?;
-    ensure!(
-        both.contains("Take Order") && both.contains("amount"),
-        "{both}"
-    );
+    ensure!(both.contains("Take Order") && both.contains("amount"), "{both}");
     let hidden = write("hidden.json", r#"{ "hide": "Check_credit" }"#)?;
     let dfg = ["path", "report", "--config", &hidden, "--report", "dfg"];
     let dfg = run(&dfg).await?;
-    ensure!(
-        dfg.contains("\"Send bill\"") && !dfg.contains("Check"),
-        "{dfg}"
-    );
+    ensure!(dfg.contains("\"Send bill\"") && !dfg.contains("Check"), "{dfg}");
 
     // A title that a user has set overrides the file's name for the activity, even after another import.
     run(&["signal", "title", "put", "Take_Order", "Begin"]).await?;
@@ -167,12 +140,7 @@ fn log(sent: &[Sent]) -> Result<Log> {
     log.variables(["group".to_owned()]);
     for one in sent {
         let time = one.time.as_microsecond();
-        log.add(&Event {
-            case: &one.who,
-            activity: &one.kind,
-            time,
-            start: None,
-        })?;
+        log.add(&Event { case: &one.who, activity: &one.kind, time, start: None })?;
         if !one.group.is_empty() {
             log.set(&one.who, time, 0, &one.group);
         }
@@ -192,11 +160,7 @@ async fn as_a_fresh_scan(client: &sojourn_client::Client, sent: &[Sent]) -> Resu
         let answer = client.path_report("all", config, Paths::All).await?;
         let found: Value = serde_json::from_str(&answer.report)?;
         let expected = report::make("all", &log(sent)?, &query)?;
-        ensure!(
-            found == expected,
-            "of {} events: {found:#}\n{expected:#}",
-            sent.len()
-        );
+        ensure!(found == expected, "of {} events: {found:#}\n{expected:#}", sent.len());
     }
     Ok(())
 }
@@ -205,12 +169,7 @@ async fn as_a_fresh_scan(client: &sojourn_client::Client, sent: &[Sent]) -> Resu
 async fn stay(client: &sojourn_client::Client, who: &str) -> Result<Sent> {
     let time = Timestamp::from_second(1_770_001_000)?;
     send(client, signal("s.stay", &customer(who), "stay").time(time)).await?;
-    Ok(Sent {
-        who: who.to_owned(),
-        kind: "s.stay".to_owned(),
-        time,
-        group: String::new(),
-    })
+    Ok(Sent { who: who.to_owned(), kind: "s.stay".to_owned(), time, group: String::new() })
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -219,9 +178,7 @@ async fn late_repeated_and_erased_events_change_answers_as_a_fresh_scan_would() 
     let mut chance = chance("late and repeated events")?;
     let mut server = Server::start(Setup::default()).await?;
     let client = server.client()?;
-    client
-        .publish_paths("{ paths: all, touchpoints: s.* }", "", "story")
-        .await?;
+    client.publish_paths("{ paths: all, touchpoints: s.* }", "", "story").await?;
 
     let mut sent: Vec<Sent> = Vec::new();
     for round in 0..25 {
@@ -269,10 +226,8 @@ async fn late_repeated_and_erased_events_change_answers_as_a_fresh_scan_would() 
     server.crash().await?;
     sent.retain(|one| kept.contains(&one.who));
     // The first reports still include everyone and fill the node's cache, which must then drop the expired customers.
-    until("the others are erased", WHOLE, async || {
-        Ok(as_a_fresh_scan(&client, &sent).await.ok())
-    })
-    .await?;
+    until("the others are erased", WHOLE, async || Ok(as_a_fresh_scan(&client, &sent).await.ok()))
+        .await?;
     for who in erased {
         sent.push(stay(&client, who).await?);
         as_a_fresh_scan(&client, &sent).await?;
@@ -289,28 +244,10 @@ async fn names_in_other_scripts_and_overlong_names_are_imported_with_titles() ->
     let steps = ["Take Order", "отправить", &long, "Send bill"];
     let rows = steps.iter().enumerate();
     let rows = rows.map(|(at, step)| format!("1,{step},2026-03-05T09:0{at}:00Z\n"));
-    std::fs::write(
-        &log,
-        "Order,Step,Time\n".to_owned() + &rows.collect::<String>(),
-    )?;
+    std::fs::write(&log, "Order,Step,Time\n".to_owned() + &rows.collect::<String>())?;
     let log = log.display().to_string();
-    let import = [
-        "--json",
-        "signal",
-        "import",
-        "--no-resume",
-        "--paths",
-        "log",
-        &log,
-    ];
-    let columns = [
-        "--customer",
-        "order=Order",
-        "--type",
-        "Step",
-        "--time",
-        "Time",
-    ];
+    let import = ["--json", "signal", "import", "--no-resume", "--paths", "log", &log];
+    let columns = ["--customer", "order=Order", "--type", "Step", "--time", "Time"];
     let imported = server.run([&import[..], &columns].concat()).await?;
     let summary = sojourn_chaos_tests::cli::json(&imported)?;
     ensure!(summary["rows"] == 4 && summary["failed"] == 0, "{summary}");

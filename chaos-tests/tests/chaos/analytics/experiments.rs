@@ -59,14 +59,7 @@ fn ago(days: i64) -> jiff::Timestamp {
 /// Each group's customers, signals, signals without an amount, and total.
 fn totals(metric: &Value) -> Value {
     let groups = metric["groups"].as_array().into_iter().flatten();
-    let row = |g: &Value| {
-        json!([
-            g["customers"],
-            g["signals"],
-            g["without_amount"],
-            g["total"]
-        ])
-    };
+    let row = |g: &Value| json!([g["customers"], g["signals"], g["without_amount"], g["total"]]);
     groups.map(row).collect()
 }
 
@@ -85,10 +78,7 @@ fn names(numbers: Range<u32>) -> Vec<String> {
 
 async fn tell(client: &Client, kind: &str, round: u32, names: &[String]) -> Result<()> {
     let one = |name: &String| {
-        send(
-            client,
-            signal(kind, &customer(name), &format!("{kind}-{round}-{name}")),
-        )
+        send(client, signal(kind, &customer(name), &format!("{kind}-{round}-{name}")))
     };
     try_join_all(names.iter().map(one)).await.map(drop)
 }
@@ -101,9 +91,7 @@ async fn periods(client: &Client) -> Result<Vec<ExperimentPeriod>> {
 /// The customers and goals of each group.
 fn counts(period: &ExperimentPeriod) -> Vec<(usize, usize)> {
     let groups = period.groups.iter();
-    groups
-        .map(|g| (g.customers as usize, g.goals as usize))
-        .collect()
+    groups.map(|g| (g.customers as usize, g.goals as usize)).collect()
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -113,10 +101,8 @@ async fn groups_and_results_survive_new_shares_and_a_killed_node() -> Result<()>
     let client = cluster.client()?.with_workspace("shop");
     publish(&client, &measured(50)).await?;
     let everyone = names(0..300);
-    let (control, discount): (Vec<String>, Vec<String>) = everyone
-        .iter()
-        .cloned()
-        .partition(|name| is_held_out("shop", "id", name));
+    let (control, discount): (Vec<String>, Vec<String>) =
+        everyone.iter().cloned().partition(|name| is_held_out("shop", "id", name));
     tell(&client, "trial.started", 1, &everyone).await?;
     tell(&client, "order.paid", 1, &control[..10]).await?;
     tell(&client, "order.paid", 1, &discount[..90]).await?;
@@ -141,39 +127,19 @@ async fn groups_and_results_survive_new_shares_and_a_killed_node() -> Result<()>
     let found = periods(&client).await?;
     ensure!(found.len() == 2, "{found:?}");
     let (first, second) = (&found[0], &found[1]);
-    ensure!(
-        counts(first) == [(control.len(), 10), (discount.len(), 100)],
-        "{first:?}"
-    );
-    ensure!(
-        first.winner == "discount" && !first.current && !first.sample_mismatch,
-        "{first:?}"
-    );
+    ensure!(counts(first) == [(control.len(), 10), (discount.len(), 100)], "{first:?}");
+    ensure!(first.winner == "discount" && !first.current && !first.sample_mismatch, "{first:?}");
     let newcomers: usize = counts(second).iter().map(|group| group.0).sum();
-    ensure!(
-        newcomers == 20 && second.current && second.winner.is_empty(),
-        "{second:?}"
-    );
+    ensure!(newcomers == 20 && second.current && second.winner.is_empty(), "{second:?}");
 
     let cli = cluster.commands();
-    let command = [
-        "journey",
-        "experiment",
-        "trial",
-        "offer",
-        "--workspace",
-        "shop",
-        "--deadline",
-        "60s",
-    ];
+    let command =
+        ["journey", "experiment", "trial", "offer", "--workspace", "shop", "--deadline", "60s"];
     let text = cli.ends(0, &command).await?;
     says(&text, "nothing has counted towards Revenue yet")?;
     says(&text, "discount leads on the goal; check the metrics")?;
     let printed = cli.json(&command).await?;
-    ensure!(
-        printed["experiments"][0]["periods"][0]["groups"][1]["goals"] == 100,
-        "{printed}"
-    );
+    ensure!(printed["experiments"][0]["periods"][0]["groups"][1]["goals"] == 100, "{printed}");
 
     // These customers' executions have ended. A payment from before the split does not count, nor does one in dollars.
     for (name, amount, days_ago) in [
@@ -186,11 +152,7 @@ async fn groups_and_results_survive_new_shares_and_a_killed_node() -> Result<()>
         pay(&client, &key("id", name), amount, days_ago).await?;
     }
     let dollars = signal("shop.paid", &customer(&discount[1]), "dollars");
-    send(
-        &client,
-        dollars.data(&json!({ "amount": 5_000, "currency": "USD" }))?,
-    )
-    .await?;
+    send(&client, dollars.data(&json!({ "amount": 5_000, "currency": "USD" }))?).await?;
     tell(&client, "shop.refunded", 1, &control[..2]).await?;
     let printed = cli.json(&command).await?;
     let periods = &printed["experiments"][0]["periods"];
@@ -206,23 +168,13 @@ async fn groups_and_results_survive_new_shares_and_a_killed_node() -> Result<()>
         "{printed}"
     );
     let text = cli.ends(0, &command).await?;
-    says(
-        &text,
-        "discount leads on the goal, but is behind on Revenue",
-    )?;
+    says(&text, "discount leads on the goal, but is behind on Revenue")?;
     says(&text, "add nothing (1 in group control)")?;
     ensure!(!text.contains("winner: discount"), "{text}");
     pay(&client, &key("id", &discount[2]), json!(2_000), 0).await?;
     says(&cli.ends(0, &command).await?, "winner: discount")?;
 
-    let misspelt = [
-        "journey",
-        "experiment",
-        "trial",
-        "ofer",
-        "--workspace",
-        "shop",
-    ];
+    let misspelt = ["journey", "experiment", "trial", "ofer", "--workspace", "shop"];
     says(&cli.ends(1, &misspelt).await?, "expected one of offer")
 }
 
@@ -254,33 +206,20 @@ async fn merged_customers_keep_the_earlier_group() -> Result<()> {
         let mut all = names(0..100).into_iter();
         all.find(|value| is_held_out("default", name, value) == held_out)
     };
-    let (device, id) = pick("device", true)
-        .zip(pick("id", false))
-        .context("no such customers")?;
+    let (device, id) = pick("device", true).zip(pick("id", false)).context("no such customers")?;
     let anonymous = |kind: &str, number: &str| {
-        Signal::with_id(kind, number)
-            .source("story")
-            .customer("device", &device)
+        Signal::with_id(kind, number).source("story").customer("device", &device)
     };
     send(&client, anonymous("trial.started", "1").time(ago(20))).await?;
     send(&client, signal("trial.started", &customer(&id), "2")).await?;
-    send(
-        &client,
-        signal("trial.left", &customer(&id), "3").customer("device", &device),
-    )
-    .await?;
+    send(&client, signal("trial.left", &customer(&id), "3").customer("device", &device)).await?;
     send(&client, signal("trial.started", &customer(&id), "4")).await?;
 
     let stage = execution(&client, &customer(&id), "trial").await?.stage;
     ensure!(stage == "waiting", "the merged customer is in {stage}");
     let period = periods(&client).await?.remove(0);
-    ensure!(
-        period.merges_across == 1 && counts(&period) == [(1, 0), (1, 0)],
-        "{period:?}"
-    );
-    let exported = cli
-        .ends(0, &["customer", "export", &format!("id={id}")])
-        .await?;
+    ensure!(period.merges_across == 1 && counts(&period) == [(1, 0), (1, 0)], "{period:?}");
+    let exported = cli.ends(0, &["customer", "export", &format!("id={id}")]).await?;
     says(&exported, r#""group":"control""#)?;
 
     // An anonymous visitor's payments are stored because a metric uses them, and count once the visitor is identified. The
@@ -296,10 +235,7 @@ async fn merged_customers_keep_the_earlier_group() -> Result<()> {
     ensure!(execution(&client, &customer(&id), "trial").await?.stage == "offered");
     let report = ["journey", "experiment", "trial", "--deadline", "60s"];
     let printed = cli.json(&report).await?;
-    says(
-        &printed.to_string(),
-        "leave out 1 of 1 customers in discount",
-    )?;
+    says(&printed.to_string(), "leave out 1 of 1 customers in discount")?;
     let revenue =
         |period: usize| totals(&printed["experiments"][0]["periods"][period]["metrics"][0]);
     ensure!(
@@ -327,10 +263,7 @@ async fn a_simulation_draws_the_groups_of_its_workspace() -> Result<()> {
         let printed = Cli::of("http://127.0.0.1:0").json(&command).await?;
         let held_out = everyone.iter().filter(|n| is_held_out(workspace, "id", n));
         let waiting = &printed["reports"][0]["stages"][2];
-        ensure!(
-            waiting["here"] == held_out.count(),
-            "{workspace}: {waiting}"
-        );
+        ensure!(waiting["here"] == held_out.count(), "{workspace}: {waiting}");
     }
     Ok(())
 }
@@ -349,10 +282,7 @@ async fn expect_share(client: &Client, round: u32, share: u32) -> Result<()> {
     for name in &names {
         let is_new = is_in_share("default", "welcome", 2, &key("id", name), share);
         let found = execution(client, &customer(name), "welcome").await?.version;
-        ensure!(
-            found == 1 + u32::from(is_new),
-            "at {share}%, {name} got version {found}"
-        );
+        ensure!(found == 1 + u32::from(is_new), "at {share}%, {name} got version {found}");
     }
     Ok(())
 }
@@ -378,24 +308,16 @@ async fn a_version_is_rolled_out_by_share() -> Result<()> {
     server.crash().await?;
     expect_share(&client, 1, 25).await?;
     let shown = cli.json(&["journey", "show", "welcome"]).await?;
-    ensure!(
-        shown["rollout"] == json!({ "share": 25, "previous_version": 1 }),
-        "{shown}"
-    );
+    ensure!(shown["rollout"] == json!({ "share": 25, "previous_version": 1 }), "{shown}");
 
     // Each customer enters by the rules of their own version.
     for name in names(100..120) {
         let is_new = is_in_share("default", "welcome", 2, &key("id", &name), 25);
         for (kind, enters) in [("a.old", !is_new), ("a.new", is_new)] {
-            let receipt = send(
-                &client,
-                signal(kind, &customer(&name), &format!("{kind}{name}")),
-            )
-            .await?;
-            let started = receipt
-                .parts
-                .iter()
-                .any(|part| matches!(part.fate, Some(Fate::Started { .. })));
+            let receipt =
+                send(&client, signal(kind, &customer(&name), &format!("{kind}{name}"))).await?;
+            let started =
+                receipt.parts.iter().any(|part| matches!(part.fate, Some(Fate::Started { .. })));
             ensure!(started == enters, "{kind} of {name}: {receipt:?}");
         }
     }
@@ -422,17 +344,12 @@ async fn planning_and_publishing_say_when_a_rollout_ends() -> Result<()> {
         let to_some = ["journey", "publish", &file, "--share", share];
         ensure!(!cli.ends(0, &to_some).await?.contains("ended"));
     }
-    says(
-        &cli.ends(0, &plan).await?,
-        "ends the rollout of version 2 to 25%",
-    )?;
+    says(&cli.ends(0, &plan).await?, "ends the rollout of version 2 to 25%")?;
     ensure!(cli.json(&plan).await?["rollout"]["share"] == 25);
     says(&cli.ends(0, &to_all).await?, "ended the rollout to 25%")?;
     ensure!(!cli.ends(0, &to_all).await?.contains("rollout"));
 
-    client
-        .publish_share(&welcome("[a.newer]"), 5, "test")
-        .await?;
+    client.publish_share(&welcome("[a.newer]"), 5, "test").await?;
     let ended = json!({ "share": 5, "previous_version": 2 });
     ensure!(cli.json(&to_all).await?["ended_rollout"] == ended);
     Ok(())

@@ -126,12 +126,7 @@ async fn every_command_accepts_every_form_of_time() -> Result<()> {
         ("2026-03-01T10:00:00+02:00", 2),
         ("7d", 1),
     ] {
-        let rows = lines(
-            &cli,
-            &format!("export executions --since {time}"),
-            "customer",
-        )
-        .await?;
+        let rows = lines(&cli, &format!("export executions --since {time}"), "customer").await?;
         ensure!(rows.len() == customers, "export {time}: {rows:?}");
         for command in [replay.as_str(), "path customers"] {
             let line = format!("{command} --since {time}");
@@ -141,20 +136,14 @@ async fn every_command_accepts_every_form_of_time() -> Result<()> {
         for (flag, count) in [("--since", 1), ("--until", 0)] {
             let audit = ["audit", "list", "--operation", "publish", flag, time];
             let rows = cli.json(&audit).await?;
-            ensure!(
-                rows.as_array().map(Vec::len) == Some(count),
-                "{flag} {time}: {rows}"
-            );
+            ensure!(rows.as_array().map(Vec::len) == Some(count), "{flag} {time}: {rows}");
         }
         ends(&cli, 0, &format!("path overview --since {time}")).await?;
         ends(&cli, 0, &format!("execution weekly --at {time}")).await?;
     }
-    for (command, code) in [
-        ("audit list", 2),
-        (replay.as_str(), 2),
-        ("export signals", 2),
-        ("path overview", 1),
-    ] {
+    for (command, code) in
+        [("audit list", 2), (replay.as_str(), 2), ("export signals", 2), ("path overview", 1)]
+    {
         let error = ends(&cli, code, &format!("{command} --since soon")).await?;
         says(&error, "is not a valid time; expected a date")?;
     }
@@ -185,25 +174,16 @@ async fn filters_select_rows_and_a_position_continues_only_the_same_export() -> 
 
     let visits = "customer stage state duration_s next_stage left_by";
     let found = lines(&cli, "export visits --journey shop", visits).await?;
-    let expected = [
-        "ann browsing left 7200.0 cart signal",
-        "ann cart current null null null",
-    ];
+    let expected = ["ann browsing left 7200.0 cart signal", "ann cart current null null null"];
     ensure!(found == expected, "{found:?}");
     for (line, expected) in [
         ("export signals", "ann ann bo"),
         ("export signals --type shop.*", "ann ann"),
         ("export signals --type shop.added,kiosk.opened", "ann bo"),
         ("export signals --journey kiosk", "bo"),
-        (
-            "export signals --since 2026-03-01 --until 2026-03-02",
-            "ann",
-        ),
+        ("export signals --since 2026-03-01 --until 2026-03-02", "ann"),
         ("export executions --since 2026-03-01", "bo"),
-        (
-            "export executions --since 2026-03-01 --time-zone Asia/Tokyo",
-            "ann bo",
-        ),
+        ("export executions --since 2026-03-01 --time-zone Asia/Tokyo", "ann bo"),
         ("export executions --workspace other", "cy"),
     ] {
         let found = lines(&cli, line, "customer").await?.join(" ");
@@ -228,38 +208,19 @@ async fn filters_select_rows_and_a_position_continues_only_the_same_export() -> 
     for (line, code, reason) in [
         (format!("{nightly} -o {at}/first.csv"), 1, "--overwrite"),
         (format!("{nightly} --journey shop"), 1, "other journeys"),
-        (
-            format!("{nightly} --workspace other"),
-            1,
-            "another workspace",
-        ),
-        (
-            nightly.replace("2026-01-01", "2025-01-01"),
-            1,
-            "this period",
-        ),
+        (format!("{nightly} --workspace other"), 1, "another workspace"),
+        (nightly.replace("2026-01-01", "2025-01-01"), 1, "this period"),
         (nightly.replace("visits", "signals"), 1, "another table"),
-        (
-            "export visits --after pos_AAAAAA".into(),
-            1,
-            "earlier export",
-        ),
+        ("export visits --after pos_AAAAAA".into(), 1, "earlier export"),
         ("export visits --journey shpo".into(), 1, "no journey shpo"),
         ("export visits --type shop.paid".into(), 1, "only signals"),
-        (
-            "export visits --since yesterday".into(),
-            2,
-            "not a valid time",
-        ),
+        ("export visits --since yesterday".into(), 2, "not a valid time"),
         (format!("export visits -o {at}/visits.txt"), 2, "--format"),
     ] {
         says(&ends(&cli, code, &line).await?, reason)?;
     }
     let found = lines(&cli, &nightly, visits).await?;
-    let expected = [
-        "ann cart left 60.0 paid signal",
-        "ann paid final null null null",
-    ];
+    let expected = ["ann cart left 60.0 paid signal", "ann paid final null null null"];
     ensure!(found == expected, "{found:?}");
     ensure!(lines(&cli, &nightly, visits).await?.is_empty());
 
@@ -287,10 +248,7 @@ async fn a_visit_continues_across_a_migration_and_a_split_is_a_visit() -> Result
       name: offer
       groups: [{ group: a, share: 50, to: paid }, { group: b, share: 50, to: paid }]
 ";
-    let second = SHOP
-        .replace("cart", "basket")
-        .replace("to: paid", "to: choose")
-        + split;
+    let second = SHOP.replace("cart", "basket").replace("to: paid", "to: choose") + split;
     publish(&client, &second).await?;
     let request = json!({
         "command": {
@@ -316,10 +274,7 @@ async fn a_visit_continues_across_a_migration_and_a_split_is_a_visit() -> Result
     ];
     ensure!(found == expected, "{found:?}");
     let found = lines(&cli, "export executions", "experiments").await?;
-    ensure!(
-        found == ["{offer:a}"] || found == ["{offer:b}"],
-        "{found:?}"
-    );
+    ensure!(found == ["{offer:a}"] || found == ["{offer:b}"], "{found:?}");
     Ok(())
 }
 
@@ -335,19 +290,12 @@ async fn the_parts_of_a_list_of_paths_have_each_path_once() -> Result<()> {
     let mut found = Vec::new();
     for part in 0..3 {
         let config = json!({ "cases_part": [part, 3] }).to_string();
-        let paths = Paths::Stages {
-            journey: "shop",
-            version: 0,
-        };
+        let paths = Paths::Stages { journey: "shop", version: 0 };
         let report = client.path_report("cases", &config, paths).await?.report;
         let report: Value = serde_json::from_str(&report)?;
         let cases = report["cases"].as_array().cloned().unwrap_or_default();
         ensure!(report["total"] == 30 && !cases.is_empty(), "{report}");
-        found.extend(
-            cases
-                .iter()
-                .filter_map(|c| c["case"].as_str().map(str::to_owned)),
-        );
+        found.extend(cases.iter().filter_map(|c| c["case"].as_str().map(str::to_owned)));
     }
     found.sort();
     names.sort();
@@ -363,18 +311,12 @@ async fn an_export_needs_a_permission_and_is_audited() -> Result<()> {
     tell(&admin, "ann", "shop.opened", "2026-03-01T00:00:00Z").await?;
     let args = ["export", "visits", "--journey", "shop"];
     let developer = guarded.token("default", "developer").await?;
-    says(
-        &guarded.ends(&developer, 1, &args).await?,
-        "executions.read",
-    )?;
+    says(&guarded.ends(&developer, 1, &args).await?, "executions.read")?;
     let viewer = guarded.token("default", "viewer").await?;
     says(&guarded.ends(&viewer, 0, &args).await?, ",ann,")?;
 
     // Knowing an export's cursor must not give another workspace access to it.
-    let selection = ExportSelection {
-        table: ExportTable::Signals.into(),
-        ..Default::default()
-    };
+    let selection = ExportSelection { table: ExportTable::Signals.into(), ..Default::default() };
     let cursor = admin.start_export(selection, None).await?.cursor;
     guarded.workspace("other").await?;
     let stranger = guarded.client(&guarded.token("other", "viewer").await?)?;
@@ -391,10 +333,7 @@ async fn an_export_needs_a_permission_and_is_audited() -> Result<()> {
                 && row.detail.contains(detail)
         })
     };
-    ensure!(
-        has("Exports.Start", "ok", "visits", "full; journeys shop"),
-        "{rows:#?}"
-    );
+    ensure!(has("Exports.Start", "ok", "visits", "full; journeys shop"), "{rows:#?}");
     ensure!(has("Exports.Start", "denied", "", ""), "{rows:#?}");
     ensure!(has("Exports.Read", "ok", "", ""), "{rows:#?}");
     Ok(())

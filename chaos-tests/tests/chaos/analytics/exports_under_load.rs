@@ -37,9 +37,7 @@ impl Shoppers {
         loop {
             match self.client.send(signal(kind, &id, identifiers)).await {
                 Ok(Outcome::Done(receipt)) => {
-                    self.recorded
-                        .lock()
-                        .extend((!receipt.no_match).then_some(id));
+                    self.recorded.lock().extend((!receipt.no_match).then_some(id));
                     return Ok(());
                 }
                 failure if begun.elapsed() > WHOLE => bail!("{id}: {failure:?}"),
@@ -174,10 +172,7 @@ async fn duckdb_reproduces_the_report_from_exports_that_were_killed_and_resumed(
     let mut cluster = Cluster::start(3, setup.env("SOJOURN_LIMITS__DEDUP_SECONDS", "1")).await?;
     let (cli, scratch) = (cluster.commands(), tempfile::tempdir()?);
     let directory = scratch.path();
-    let shoppers = Shoppers {
-        client: cluster.client()?,
-        recorded: Mutex::default(),
-    };
+    let shoppers = Shoppers { client: cluster.client()?, recorded: Mutex::default() };
     publish(&shoppers.client, SHOP).await?;
     link_identifiers(&shoppers.client).await?;
     let (finished, arrived) = (scaled(30), scaled(60));
@@ -229,19 +224,14 @@ async fn duckdb_reproduces_the_report_from_exports_that_were_killed_and_resumed(
         is_done.store(true, Relaxed);
         anyhow::Ok(())
     };
-    tokio::try_join!(
-        traffic.buffer_unordered(scaled(1)).try_collect::<()>(),
-        nights
-    )?;
+    tokio::try_join!(traffic.buffer_unordered(scaled(1)).try_collect::<()>(), nights)?;
     load(&cli, directory, 2).await?;
     let report = cli.json(&["journey", "report", "shop"]).await?;
     let signals = shoppers.recorded.lock().clone();
     reproduces(directory, &report, &signals).await?;
     for table in TABLES {
         let args = arguments(directory, table, "csv", 3);
-        let summary = cli
-            .json(&args.iter().map(String::as_str).collect::<Vec<_>>())
-            .await?;
+        let summary = cli.json(&args.iter().map(String::as_str).collect::<Vec<_>>()).await?;
         ensure!(summary["rows"] == 0, "nothing has changed: {summary}");
     }
     Ok(())
@@ -256,11 +246,7 @@ async fn an_export_that_starts_during_merges_has_each_execution_once() -> Result
     link_identifiers(&client).await?;
     let mut ids = Vec::new();
     for n in 0..count {
-        let receipt = send(
-            &client,
-            signal("shop.opened", "1", &format!("visitor=v{n}")),
-        )
-        .await?;
+        let receipt = send(&client, signal("shop.opened", "1", &format!("visitor=v{n}"))).await?;
         ids.push(receipt.parts[0].execution.clone());
     }
     ids.sort();
@@ -269,16 +255,8 @@ async fn an_export_that_starts_during_merges_has_each_execution_once() -> Result
     let merges = async {
         let chains = stream::iter(0..count).map(async |n| {
             let email = format!("email=e{n}@example.com");
-            send(
-                &client,
-                signal("shop.login", "2", &format!("visitor=v{n} {email}")),
-            )
-            .await?;
-            send(
-                &client,
-                signal("shop.login", "3", &format!("{email} crm=c{n}")),
-            )
-            .await?;
+            send(&client, signal("shop.login", "2", &format!("visitor=v{n} {email}"))).await?;
+            send(&client, signal("shop.login", "3", &format!("{email} crm=c{n}"))).await?;
             anyhow::Ok(())
         });
         chains.buffer_unordered(AT_ONCE).try_collect::<()>().await?;
@@ -289,10 +267,7 @@ async fn an_export_that_starts_during_merges_has_each_execution_once() -> Result
         let mut cursors = Vec::new();
         while !is_done.load(Relaxed) && cursors.len() < 24 {
             let table = [ExportTable::Executions, ExportTable::Visits][cursors.len() % 2].into();
-            let selection = ExportSelection {
-                table,
-                ..Default::default()
-            };
+            let selection = ExportSelection { table, ..Default::default() };
             cursors.push(client.start_export(selection, None).await?.cursor);
         }
         anyhow::Ok(cursors)

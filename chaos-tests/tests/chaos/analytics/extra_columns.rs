@@ -31,12 +31,7 @@ async fn revenue(client: &Client, paths: Paths<'_>, by: &str, expected: Value) -
     let report = client.path_report("pivot", &config, paths).await?.report;
     let report: Value = serde_json::from_str(&report)?;
     let mut found = json!({});
-    for (at, row) in report["rows"]
-        .as_array()
-        .context("no rows")?
-        .iter()
-        .enumerate()
-    {
+    for (at, row) in report["rows"].as_array().context("no rows")?.iter().enumerate() {
         let sum = report["table"][at]["all"]["value"]["sum"].as_f64();
         found[row["key"].as_str().context("no key")?] = json!(sum);
     }
@@ -52,9 +47,7 @@ async fn loads(server: &Server) -> Result<usize> {
     other.path_report("summary", "", Paths::All).await?;
     until("the log is complete", Duration::from_secs(60), async || {
         let log = server.stderr();
-        let mut lines = log
-            .lines()
-            .filter(|line| line.contains("loading an event table"));
+        let mut lines = log.lines().filter(|line| line.contains("loading an event table"));
         Ok(lines.position(|line| line.contains("sentinel")))
     })
     .await
@@ -72,10 +65,7 @@ async fn a_report_on_another_property_does_not_read_history_again() -> Result<()
         let order = signal("shop.ordered", name, &format!("crm={name}")).data(&data)?;
         send(&client, order.attributes(&json!({ "city": city }))?).await?;
     }
-    let stages = Paths::Stages {
-        journey: "orders",
-        version: 0,
-    };
+    let stages = Paths::Stages { journey: "orders", version: 0 };
     revenue(&client, stages, "activity", json!({ "placed": 123.0 })).await?;
     for paths in [stages, Paths::All] {
         for (by, expected) in [
@@ -86,9 +76,7 @@ async fn a_report_on_another_property_does_not_read_history_again() -> Result<()
         }
     }
     let command = Command::new("ann", "test");
-    client
-        .erase_customer(&who("crm=cat"), &command, Default::default())
-        .await?;
+    client.erase_customer(&who("crm=cat"), &command, Default::default()).await?;
     for (by, expected) in [
         ("customer.city", json!({ "York": 100.0, "Bath": 20.0 })),
         ("event.device", json!({ "phone": 120.0 })),
@@ -111,20 +99,8 @@ async fn a_workspace_without_room_for_extra_columns_tries_them_once() -> Result<
         let order = signal("shop.ordered", &number.to_string(), "crm=ada");
         send(&client, order.data(&data)?).await?;
     }
-    revenue(
-        &client,
-        Paths::All,
-        "activity",
-        json!({ "shop.ordered": 60.0 }),
-    )
-    .await?;
-    revenue(
-        &client,
-        Paths::All,
-        "event.device",
-        json!({ "phone": 60.0 }),
-    )
-    .await?;
+    revenue(&client, Paths::All, "activity", json!({ "shop.ordered": 60.0 })).await?;
+    revenue(&client, Paths::All, "event.device", json!({ "phone": 60.0 })).await?;
     // The first load tries to include the extra columns. They do not fit, so each report then loads its own table.
     ensure!(loads(&server).await? == 3, "{}", server.stderr());
     Ok(())

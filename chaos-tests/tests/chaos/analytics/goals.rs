@@ -73,10 +73,7 @@ async fn a_late_goal_differs_from_one_in_time_and_from_one_before_the_upgrade() 
     run(&cli, "cluster upgrade --finish").await?;
     // An export keeps the columns that it started with.
     let rows = read_all(&client, export.cursor, 10).await?;
-    ensure!(
-        rows.len() == 1 && rows[0].values.len() == export.columns.len(),
-        "{rows:?}"
-    );
+    ensure!(rows.len() == 1 && rows[0].values.len() == export.columns.len(), "{rows:?}");
     pay(&client, "prompt", 6).await?;
     pay(&client, "tardy", 8).await?;
     check_outputs(&cli).await?;

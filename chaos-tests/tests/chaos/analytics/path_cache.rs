@@ -38,9 +38,7 @@ async fn prepare(client: &Client) -> Result<()> {
 
 fn event(kind: &str, id: &str, identifiers: &str, hour: i64, channel: &str) -> Result<Signal> {
     let time = jiff::Timestamp::from_second(1_767_225_600 + 3_600 * hour)?;
-    Ok(signal(kind, id, identifiers)
-        .time(time)
-        .data(&json!({ "channel": channel }))?)
+    Ok(signal(kind, id, identifiers).time(time).data(&json!({ "channel": channel }))?)
 }
 
 /// Returns the reports, or `None` while a shard is missing.
@@ -75,23 +73,12 @@ async fn everything(client: &Client, salt: Option<usize>) -> Result<Vec<Value>> 
     let without_data = if salt.is_some() { variables } else { json!({}) };
     let requests = vec![
         request("summary,variants,dfg", &without_data),
-        wire::PathReportRequest {
-            definition: "visits".into(),
-            ..detailed.clone()
-        },
-        wire::PathReportRequest {
-            journey: "purchase".into(),
-            ..detailed.clone()
-        },
+        wire::PathReportRequest { definition: "visits".into(), ..detailed.clone() },
+        wire::PathReportRequest { journey: "purchase".into(), ..detailed.clone() },
         detailed,
     ];
     let complete = async || reports(client, requests.clone()).await;
-    until(
-        "every shard has an owner",
-        Duration::from_secs(60),
-        complete,
-    )
-    .await
+    until("every shard has an owner", Duration::from_secs(60), complete).await
 }
 
 /// Reports and `Paths.Traces` have separate code for combining merged customers. Checks that they find the same events.
@@ -115,31 +102,17 @@ async fn agrees_with_traces(
     for shard in service.traces(request).await?.into_inner().shards {
         for customer in &shard.customers {
             let steps = sojourn_paths::steps(&customer.trace);
-            let names: Vec<&String> = steps
-                .map(|step| &shard.types[step.activity as usize - 1])
-                .collect();
+            let names: Vec<&String> =
+                steps.map(|step| &shard.types[step.activity as usize - 1]).collect();
             let channel = customer.values.first().filter(|value| !value.is_empty());
-            let row = json!([
-                customer.customer,
-                names.len(),
-                names.first(),
-                names.last(),
-                channel
-            ]);
+            let row = json!([customer.customer, names.len(), names.first(), names.last(), channel]);
             expected.push(row.to_string());
         }
     }
     let cases = report["cases"]["cases"].as_array().context("no cases")?;
     let row = |case: &Value| {
         let channel = journey.is_empty().then(|| &case["vars"]["channel"]);
-        json!([
-            case["case"],
-            case["events"],
-            case["first"],
-            case["last"],
-            channel
-        ])
-        .to_string()
+        json!([case["case"], case["events"], case["first"], case["last"], channel]).to_string()
     };
     let mut found: Vec<String> = cases.iter().map(row).collect();
     found.sort();
@@ -153,10 +126,7 @@ async fn agrees_with_traces(
 async fn incremental_reports_equal_a_complete_scan() -> Result<()> {
     let mut cluster = Cluster::start(3, Setup::default().many_checkpoints()).await?;
     let patient = |client: Client| client.with_deadline(Duration::from_secs(60));
-    let (kept, fresh) = (
-        patient(cluster.node(0).client()?),
-        patient(cluster.node(1).client()?),
-    );
+    let (kept, fresh) = (patient(cluster.node(0).client()?), patient(cluster.node(1).client()?));
     let sender = patient(cluster.client()?);
     for workspace in ["plain", "linked"] {
         prepare(&sender.with_workspace(workspace)).await?;
@@ -184,13 +154,7 @@ async fn incremental_reports_equal_a_complete_scan() -> Result<()> {
                 let time = if number % 7 == 0 { hour - 51 } else { hour };
                 send(
                     &sender,
-                    event(
-                        kind,
-                        &format!("{round}-{number}"),
-                        &identifiers,
-                        time,
-                        channel,
-                    )?,
+                    event(kind, &format!("{round}-{number}"), &identifiers, time, channel)?,
                 )
                 .await?;
             }
@@ -218,15 +182,10 @@ async fn incremental_reports_equal_a_complete_scan() -> Result<()> {
             } else if round == 1 && workspace == "linked" {
                 sender.unlink(&who("visitor=unlinked"), &command()).await?;
             } else if round == 2 {
-                sender
-                    .erase_customer(&who("crm=erased"), &command(), Default::default())
-                    .await?;
+                sender.erase_customer(&who("crm=erased"), &command(), Default::default()).await?;
             }
             // A merge finishes in the background, so compare only while the complete scan stays the same.
-            let (kept, fresh) = (
-                kept.with_workspace(workspace),
-                fresh.with_workspace(workspace),
-            );
+            let (kept, fresh) = (kept.with_workspace(workspace), fresh.with_workspace(workspace));
             let mut salt = round * 1_000;
             let (found, expected) = loop {
                 salt += 2;
@@ -247,9 +206,8 @@ async fn incremental_reports_equal_a_complete_scan() -> Result<()> {
             for (journey, report) in [("", &found[3]), ("purchase", &found[2])] {
                 agrees_with_traces(cluster.node(0), workspace, journey, report).await?;
             }
-            let has_erased = cases
-                .iter()
-                .any(|case| case["case"] == "erased" && case["identifier"] == "crm");
+            let has_erased =
+                cases.iter().any(|case| case["case"] == "erased" && case["identifier"] == "crm");
             ensure!(has_erased == (round < 2), "round {round}: {cases:?}");
         }
     }
@@ -269,23 +227,14 @@ async fn each_path_and_execution_has_the_values_from_its_own_end() -> Result<()>
         ("web.visit", 102, "search"),
     ];
     for (id, (kind, hour, channel)) in events.into_iter().enumerate() {
-        send(
-            &client,
-            event(kind, &id.to_string(), "crm=7", hour, channel)?,
-        )
-        .await?;
+        send(&client, event(kind, &id.to_string(), "crm=7", hour, channel)?).await?;
     }
     let config = json!({ "variables": { "channel": "signal.data.channel" } }).to_string();
-    let stages = Paths::Stages {
-        journey: "purchase",
-        version: 0,
-    };
+    let stages = Paths::Stages { journey: "purchase", version: 0 };
     let in_order = ["search", "newsletter", "ads"];
-    for (paths, expected) in [
-        (Paths::Of("visits"), &in_order[..]),
-        (stages, &in_order),
-        (Paths::All, &["search"]),
-    ] {
+    for (paths, expected) in
+        [(Paths::Of("visits"), &in_order[..]), (stages, &in_order), (Paths::All, &["search"])]
+    {
         let found: Value =
             serde_json::from_str(&client.path_report("cases", &config, paths).await?.report)?;
         let cases = found["cases"].as_array().context("no cases")?;
@@ -297,10 +246,7 @@ async fn each_path_and_execution_has_the_values_from_its_own_end() -> Result<()>
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn reports_count_every_acknowledged_signal_while_more_arrive() -> Result<()> {
-    let setup = Setup {
-        shards: 1,
-        ..Setup::default()
-    };
+    let setup = Setup { shards: 1, ..Setup::default() };
     let server = Server::start(setup).await?;
     let client = server.client()?.with_deadline(Duration::from_secs(60));
     client.publish_paths(VISITS, "", "test").await?;
@@ -331,17 +277,10 @@ async fn reports_count_every_acknowledged_signal_while_more_arrive() -> Result<(
     visit(2).await?;
     ensure!(events().await? == 3_600);
 
-    let request = |report: &str| wire::PathReportRequest {
-        report: report.to_owned(),
-        ..Default::default()
-    };
-    let results = client
-        .path_reports(vec![request("funnel"), request("summary")])
-        .await?;
-    ensure!(
-        results[0].error.contains("needs") && results[1].response.is_some(),
-        "{results:?}"
-    );
+    let request =
+        |report: &str| wire::PathReportRequest { report: report.to_owned(), ..Default::default() };
+    let results = client.path_reports(vec![request("funnel"), request("summary")]).await?;
+    ensure!(results[0].error.contains("needs") && results[1].response.is_some(), "{results:?}");
     Ok(())
 }
 
@@ -373,25 +312,16 @@ async fn an_execution_has_its_own_values_and_a_table_must_fit_in_memory() -> Res
         let data = json!({ "order": number, "by": { "carrier": carrier } });
         send(&client, order("shop.delivered", number, data)?).await?;
     }
-    let stages = Paths::Stages {
-        journey: "orders",
-        version: 0,
-    };
+    let stages = Paths::Stages { journey: "orders", version: 0 };
     let by_carrier = async || {
         let pivot = json!({ "rows": "event.by.carrier", "activities": "delivered" });
         let config = json!({ "measure": "vars.total", "pivot": pivot }).to_string();
         let found = client.path_report("pivot", &config, stages).await?;
         let found: Value = serde_json::from_str(&found.report)?;
         let row = |at: usize| {
-            json!([
-                found["rows"][at]["key"],
-                found["table"][at]["all"]["value"]["sum"].as_f64()
-            ])
+            json!([found["rows"][at]["key"], found["table"][at]["all"]["value"]["sum"].as_f64()])
         };
-        ensure!(
-            json!([row(0), row(1)]) == json!([["bike", 15.0], ["post", 900.0]]),
-            "{found}"
-        );
+        ensure!(json!([row(0), row(1)]) == json!([["bike", 15.0], ["post", 900.0]]), "{found}");
         Ok(())
     };
     by_carrier().await?;
@@ -399,21 +329,14 @@ async fn an_execution_has_its_own_values_and_a_table_must_fit_in_memory() -> Res
     // Equal totals count each time, although the journey records no change.
     for number in [200, 201] {
         let data = json!({ "order": 2, "total": 20 });
-        let kind = if number == 200 {
-            "shop.ordered"
-        } else {
-            "shop.reordered"
-        };
+        let kind = if number == 200 { "shop.ordered" } else { "shop.reordered" };
         send(&client, order(kind, number, data)?).await?;
     }
     let pivot = json!({ "rows": "activity", "activities": "placed" });
     let config = json!({ "measure": "vars.total", "pivot": pivot }).to_string();
     let placed: Value =
         serde_json::from_str(&client.path_report("pivot", &config, stages).await?.report)?;
-    ensure!(
-        placed["all"]["all"]["value"]["sum"].as_f64() == Some(955.0),
-        "{placed}"
-    );
+    ensure!(placed["all"]["all"]["value"]["sum"].as_f64() == Some(955.0), "{placed}");
 
     for number in 2..102 {
         let data = json!({ "order": 1, "note": format!("{number:0900}") });

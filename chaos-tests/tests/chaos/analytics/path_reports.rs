@@ -18,14 +18,7 @@ cat,paid,2026-03-04T10:00:00Z,,30
 dan,ads,2026-03-20T09:00:00Z,pro,
 ";
 
-const COLUMNS: [&str; 6] = [
-    "--customer",
-    "user=user",
-    "--type",
-    "step",
-    "--time",
-    "time",
-];
+const COLUMNS: [&str; 6] = ["--customer", "user=user", "--type", "step", "--time", "time"];
 
 const CONFIG: &str = r#"{
     "variables": { "plan": "signal.data.plan", "amount": "signal.data.amount" },
@@ -68,11 +61,7 @@ async fn analytics_are_the_same_for_a_file_and_a_server() -> Result<()> {
         "Asia/Tokyo",
     ];
     let found = json(&server.run(report).await?)?;
-    let of_file = json(
-        &server
-            .run([&report[..], &[&log], &COLUMNS].concat())
-            .await?,
-    )?;
+    let of_file = json(&server.run([&report[..], &[&log], &COLUMNS].concat()).await?)?;
     ensure!(found == of_file, "{found:#}\n{of_file:#}");
     for (pointer, expected) in [
         ("/totals/value/sum", json!(150.5)),
@@ -82,21 +71,14 @@ async fn analytics_are_the_same_for_a_file_and_a_server() -> Result<()> {
         ("/funnel/0/groups/0/in_progress", json!([1, 0])),
         ("/cohorts/1/size", json!(3)),
         ("/volume/periods/1/entered", json!(3)),
-        (
-            "/attribution/value/models/linear",
-            json!({ "ads": 60.25, "mail": 90.25 }),
-        ),
+        ("/attribution/value/models/linear", json!({ "ads": 60.25, "mail": 90.25 })),
     ] {
         let value = found.pointer(pointer).unwrap_or(&Value::Null);
         ensure!(*value == expected, "{pointer}: {value}");
     }
     let since = ["--json", "path", "customers", "--since", "2026-03-01"];
     for (zone, customers) in [("UTC", 2), ("Asia/Tokyo", 3)] {
-        let found = json(
-            &server
-                .run([&since[..], &["--time-zone", zone]].concat())
-                .await?,
-        )?;
+        let found = json(&server.run([&since[..], &["--time-zone", zone]].concat()).await?)?;
         ensure!(found["customers"] == customers, "{zone}: {found}");
     }
     Ok(())
@@ -118,10 +100,7 @@ async fn a_misspelt_filter_sends_nothing_unless_allowed() -> Result<()> {
     // An unknown goal causes only a warning, because goals do not affect who gets the signal.
     let right = [r#"{"lacks": "paid"}"#, "--goal", "renewed"];
     let sent = server.run([&send[..], &right].concat()).await?;
-    ensure!(
-        stderr(&sent).contains("no activity called \"renewed\""),
-        "{sent:?}"
-    );
+    ensure!(stderr(&sent).contains("no activity called \"renewed\""), "{sent:?}");
     ensure!(json(&sent)?["customers"] == 2, "{sent:?}");
     let allowed = [r#"{"lacks": "renewed"}"#, "--allow-unknown"];
     let sent = json(&server.run([&send[..], &allowed].concat()).await?)?;

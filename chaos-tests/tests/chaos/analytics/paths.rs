@@ -17,10 +17,7 @@ stages:
   - { stage: bought, on: shop.paid }
 ";
 
-const SHOP_STAGES: Paths<'static> = Paths::Stages {
-    journey: "shop",
-    version: 0,
-};
+const SHOP_STAGES: Paths<'static> = Paths::Stages { journey: "shop", version: 0 };
 
 async fn report(client: &Client, name: &str, paths: Paths<'_>) -> Result<Value> {
     let answer = client.path_report(name, "", paths).await?;
@@ -45,12 +42,9 @@ async fn paths_are_recorded_from_their_definition_on_and_survive_a_crash() -> Re
     let published = client.publish_paths(VISITS, "", "story").await?;
     ensure!(!published.unchanged);
     // The second signal is out of order, and the last matches no stage.
-    for (kind, minute) in [
-        ("web.opened", 10),
-        ("web.clicked", 5),
-        ("shop.paid", 20),
-        ("web.left", 30),
-    ] {
+    for (kind, minute) in
+        [("web.opened", 10), ("web.clicked", 5), ("shop.paid", 20), ("web.left", 30)]
+    {
         send(&client, at(kind, minute)?).await?;
     }
     let repeated = send(&client, at("shop.paid", 20)?).await?;
@@ -61,36 +55,19 @@ async fn paths_are_recorded_from_their_definition_on_and_survive_a_crash() -> Re
         let events = all["ann"].as_array().into_iter().flatten();
         events.map(|event| event[1].clone()).collect()
     };
-    ensure!(
-        steps(&all) == ["web.clicked", "web.opened", "shop.paid", "web.left"],
-        "{all}"
-    );
+    ensure!(steps(&all) == ["web.clicked", "web.opened", "shop.paid", "web.left"], "{all}");
     let conversion = report(&client, "conversion", Paths::Of("visits")).await?;
     ensure!(conversion["converted"] == 1, "{conversion}");
-    ensure!(
-        conversion["time_to_convert"]["mean"] == 900.0,
-        "{conversion}"
-    );
+    ensure!(conversion["time_to_convert"]["mean"] == 900.0, "{conversion}");
 
     // Another workspace uses the same shards, but must not see this one's activity names.
-    let other = Client::builder(server.url())
-        .workspace("other")
-        .connect()
-        .await?;
-    other
-        .publish_paths("paths: own\ntouchpoints: own.thing", "", "story")
-        .await?;
+    let other = Client::builder(server.url()).workspace("other").connect().await?;
+    other.publish_paths("paths: own\ntouchpoints: own.thing", "", "story").await?;
     send(&other, signal("own.thing", &who, "own")).await?;
     let activities = report(&other, "activities", Paths::All).await?;
-    ensure!(
-        activities == json!({ "own.thing": { "cases": 1, "events": 1 } }),
-        "{activities}"
-    );
+    ensure!(activities == json!({ "own.thing": { "cases": 1, "events": 1 } }), "{activities}");
     let mut service = PathsClient::connect(server.url()).await?;
-    let request = TracesRequest {
-        workspace: "other".to_owned(),
-        ..TracesRequest::default()
-    };
+    let request = TracesRequest { workspace: "other".to_owned(), ..TracesRequest::default() };
     let traces = service.traces(request).await?.into_inner();
     let names = traces.shards.iter().flat_map(|shard| &shard.types);
     let names: Vec<&String> = names.filter(|name| !name.is_empty()).collect();
@@ -101,19 +78,15 @@ async fn paths_are_recorded_from_their_definition_on_and_survive_a_crash() -> Re
     let client = server.client()?;
     ensure!(report(&client, "journeys", Paths::All).await? == all);
 
-    let changed = client
-        .change_path_definition("visits", DefinitionChange::Deactivate, "story")
-        .await?;
+    let changed =
+        client.change_path_definition("visits", DefinitionChange::Deactivate, "story").await?;
     ensure!(changed.definition.is_some_and(|d| !d.active));
     let bob = customer("bob");
     let receipt = send(&client, signal("web.opened", &bob, "late")).await?;
     ensure!(receipt.word() == "no_match", "{receipt:?}");
     ensure!(report(&client, "summary", Paths::All).await?["cases"] == 1);
     let listed = json(&server.run(["--json", "path", "list"]).await?)?;
-    ensure!(
-        listed[0]["name"] == "visits" && listed[0]["active"] == json!(false),
-        "{listed}"
-    );
+    ensure!(listed[0]["name"] == "visits" && listed[0]["active"] == json!(false), "{listed}");
     Ok(())
 }
 
@@ -129,9 +102,7 @@ async fn a_path_definition_is_drafted_together_then_published() -> Result<()> {
     let begun = file("begun.yaml", "paths: visits\ntouchpoints:\n")?;
     let done = file("done.yaml", "paths: visits\ntouchpoints: web.opened\n")?;
     let run = async |server: &Server, command: &[&str], code: i32| -> Result<String> {
-        let ran = server
-            .run([&["--json", "path"][..], command].concat())
-            .await?;
+        let ran = server.run([&["--json", "path"][..], command].concat()).await?;
         ensure!(ran.status.code() == Some(code), "{command:?}: {ran:?}");
         Ok(String::from_utf8(ran.stdout)?)
     };
@@ -149,10 +120,7 @@ async fn a_path_definition_is_drafted_together_then_published() -> Result<()> {
     run(&server, &["put", &done, "--revision", &revision], 0).await?;
     let shown: Value =
         serde_json::from_str(&run(&server, &["show", "visits", "--draft"], 0).await?)?;
-    ensure!(
-        shown["text"] == "paths: visits\ntouchpoints: web.opened\n",
-        "{shown}"
-    );
+    ensure!(shown["text"] == "paths: visits\ntouchpoints: web.opened\n", "{shown}");
     run(&server, &["publish", "--draft", "visits"], 0).await?;
     let listed: Value = serde_json::from_str(&run(&server, &["list"], 0).await?)?;
     ensure!(listed[0]["active"] == true, "{listed}");
@@ -182,16 +150,11 @@ async fn customers_selected_from_a_report_get_a_signal_once() -> Result<()> {
     send(&client, signal("shop.paid", &customer("cleo"), "paid")).await?;
     let filter = r#"{"lacks":"shop.paid"}"#;
     let command = ["path", "signal", "shop.offer", "--filter", filter, "--yes"];
-    let all = server
-        .run(["path", "signal", "shop.offer", "--yes"])
-        .await?;
+    let all = server.run(["path", "signal", "shop.offer", "--yes"]).await?;
     ensure!(all.status.code() == Some(2), "to everybody: {all:?}");
     let asked = server.run(&command[..5]).await?;
     let printed = String::from_utf8_lossy(&asked.stdout).into_owned();
-    ensure!(
-        printed.starts_with("2 customers would get shop.offer"),
-        "{printed}"
-    );
+    ensure!(printed.starts_with("2 customers would get shop.offer"), "{printed}");
     let stages = async || report(&client, "end_activities", SHOP_STAGES).await;
     ensure!(stages().await? == json!({ "looks": 2, "bought": 1 }));
     for fate in ["moved", "duplicate"] {

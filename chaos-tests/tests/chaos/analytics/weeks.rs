@@ -35,15 +35,9 @@ async fn weeks_start_on_monday_in_the_time_zone() -> Result<()> {
         let opened = signal("sale.opened", &customer(time), "1");
         send(&client, opened.time(time.parse::<Timestamp>()?)).await?;
     }
-    let weekly = [
-        "execution",
-        "weekly",
-        "--weeks=3",
-        "--at=2025-04-02T11:00:00Z",
-    ];
+    let weekly = ["execution", "weekly", "--weeks=3", "--at=2025-04-02T11:00:00Z"];
     for (zone, expected) in [("UTC", [2, 3, 0, 0]), ("Europe/Berlin", [1, 3, 1, 2])] {
-        cli.ends(0, &["workspace", "update", "--time-zone", zone])
-            .await?;
+        cli.ends(0, &["workspace", "update", "--time-zone", zone]).await?;
         let all = cli.json(&weekly).await?;
         let weeks = &all["weeks"];
         let periods = [&weeks[0], &weeks[1], &weeks[2], &all["previous_to_date"]];

@@ -54,11 +54,7 @@ fn purges(cluster: &Cluster) -> Option<Vec<(String, String)>> {
         let log = cluster.node(place).stderr();
         let time = |words: &str| {
             let line = log.lines().rfind(|line| line.contains(words))?;
-            Some(
-                line.split([' ', '"'])
-                    .find(|word| word.ends_with('Z'))?
-                    .to_owned(),
-            )
+            Some(line.split([' ', '"']).find(|word| word.ends_with('Z'))?.to_owned())
         };
         purges.push((time("started purging")?, time("stopped purging")?));
     }
@@ -96,10 +92,7 @@ async fn bursts_share_log_entries_and_purges_take_turns() -> Result<()> {
         Ok((position > before).then(|| position - before))
     })
     .await?;
-    ensure!(
-        entries < OPT_OUTS as u64,
-        "the burst took {entries} log entries"
-    );
+    ensure!(entries < OPT_OUTS as u64, "the burst took {entries} log entries");
     cluster.verify().await?;
 
     // Nodes do not wait for a peer that is too busy to respond, so purges may occasionally overlap. Try up to three erasures.
@@ -107,10 +100,7 @@ async fn bursts_share_log_entries_and_purges_take_turns() -> Result<()> {
     for n in (0..entered.len()).filter(|n| entered[*n]).take(3) {
         let id = erase(&cli, &format!("id=c{n}")).await?;
         until_receipt(&cli, &id, |receipt| receipt["state"] == "complete").await?;
-        let purges = until("the purges are logged", WHOLE, async || {
-            Ok(purges(&cluster))
-        })
-        .await?;
+        let purges = until("the purges are logged", WHOLE, async || Ok(purges(&cluster))).await?;
         if purges.is_sorted_by(|earlier, later| earlier.1 <= later.0) {
             return Ok(());
         }

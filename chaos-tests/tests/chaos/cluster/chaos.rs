@@ -19,11 +19,7 @@ async fn a_chaos_run_violates_no_invariant() -> Result<()> {
         nodes: 3,
         shards: 4,
         clients: 3,
-        load: Load {
-            rate: 20.0,
-            workers: 8,
-            customers: 4,
-        },
+        load: Load { rate: 20.0, workers: 8, customers: 4 },
         // Use only brief faults. The others wait for a healthy cluster, which takes an unpredictable time.
         kinds: vec![
             Kind::Kill,
@@ -45,12 +41,7 @@ async fn a_chaos_run_violates_no_invariant() -> Result<()> {
     ensure!(outcome.worst().is_none(), "{report}");
     // Guard against passing because nothing happened.
     let acknowledged = outcome.history.attempts.iter();
-    let acknowledged = acknowledged
-        .filter(|a| a.answer.recorded().is_some())
-        .count();
-    ensure!(
-        outcome.injected.len() >= 3 && acknowledged >= 100,
-        "{report}"
-    );
+    let acknowledged = acknowledged.filter(|a| a.answer.recorded().is_some()).count();
+    ensure!(outcome.injected.len() >= 3 && acknowledged >= 100, "{report}");
     Ok(())
 }

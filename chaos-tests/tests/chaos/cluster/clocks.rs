@@ -58,10 +58,7 @@ async fn until_ended(client: &Client, journey: &str, name: &str) -> Result<()> {
 async fn still_waiting(client: &Client, journey: &str, name: &str) -> Result<()> {
     for who in group(name) {
         let ended = execution(client, &who, journey).await?.ended_at;
-        ensure!(
-            ended.is_none(),
-            "the timer of {who} in {journey} fired early"
-        );
+        ensure!(ended.is_none(), "the timer of {who} in {journey} fired early");
     }
     Ok(())
 }
@@ -69,10 +66,7 @@ async fn still_waiting(client: &Client, journey: &str, name: &str) -> Result<()>
 async fn until_reported(client: &Client, words: &str) -> Result<()> {
     until(words, WHOLE, async || {
         let problems = client.cluster_status().await?.problems;
-        Ok(problems
-            .into_iter()
-            .find(|p| p.text.contains(words))
-            .map(drop))
+        Ok(problems.into_iter().find(|p| p.text.contains(words)).map(drop))
     })
     .await
 }
@@ -84,10 +78,7 @@ async fn a_single_node_ignores_a_jump_and_follows_sleep() -> Result<()> {
     let client = server.client()?;
     publish_waits(&client).await?;
     start(&client, "trial", "first", 0).await?;
-    for (jump, name, words) in [
-        (30 * DAY, "ahead", "30d ahead of"),
-        (-DAY, "back", "1d behind"),
-    ] {
+    for (jump, name, words) in [(30 * DAY, "ahead", "30d ahead of"), (-DAY, "back", "1d behind")] {
         server.faults()?.wrong_clock(jump)?;
         start(&client, "hour", name, 0).await?;
         until_reported(&client, words).await?;
@@ -153,26 +144,17 @@ async fn only_a_majority_moves_the_time_and_a_repair_moves_it_back() -> Result<(
     }
     cluster.whole(3).await?;
     until_reported(&client, "new timers there will fire late").await?;
-    says(
-        &cluster.node(0).http("/metrics").await?.1,
-        "\nsojourn_time_ahead_seconds 259",
-    )?;
+    says(&cluster.node(0).http("/metrics").await?.1, "\nsojourn_time_ahead_seconds 259")?;
     for who in group("first") {
         send(&client, signal("second.started", &who, "meanwhile")).await?;
     }
-    cluster
-        .commands()
-        .ends(0, &["cluster", "repair-time"])
-        .await?;
+    cluster.commands().ends(0, &["cluster", "repair-time"]).await?;
     until_ended(&client, "second", "first").await?;
     still_waiting(&client, "trial", "first").await?;
     start(&client, "trial", "repaired", 0).await?;
     ensure!(cluster.verify().await?.equal);
     let status = cluster.view().await?;
-    ensure!(
-        status.shards.iter().all(|shard| shard.time_ahead_us == 0),
-        "{status:?}"
-    );
+    ensure!(status.shards.iter().all(|shard| shard.time_ahead_us == 0), "{status:?}");
     Ok(())
 }
 
@@ -199,11 +181,7 @@ async fn dates_in_the_future_hide_no_opt_out_erasure_or_backup() -> Result<()> {
     for who in ["ann", "bo"] {
         run(&server, &tell("email.subscribed", who)).await?;
     }
-    run(
-        &server,
-        "customer erase email=cy@example.org --reason asked",
-    )
-    .await?;
+    run(&server, "customer erase email=cy@example.org --reason asked").await?;
     cli.ends(0, &back_up).await?;
 
     server.stop().await?;
@@ -218,21 +196,13 @@ async fn dates_in_the_future_hide_no_opt_out_erasure_or_backup() -> Result<()> {
     }
 
     let cli = server.commands();
-    let erase = [
-        "customer",
-        "erase",
-        "email=di@example.org",
-        "--reason=asked",
-        "--now",
-    ];
+    let erase = ["customer", "erase", "email=di@example.org", "--reason=asked", "--now"];
     let (receipt, client) = (cli.json(&erase).await?, server.client()?);
     let id = receipt["id"].as_str().context("the erasure's ID")?;
     until("the erasure is purged", WHOLE, async || {
         let erasure = client.erasure(id, None).await?.erasure.unwrap_or_default();
-        let is_purged = matches!(
-            erasure.state(),
-            ErasureState::Complete | ErasureState::ActionNeeded
-        );
+        let is_purged =
+            matches!(erasure.state(), ErasureState::Complete | ErasureState::ActionNeeded);
         Ok(is_purged.then_some(()))
     })
     .await?;
@@ -273,16 +243,8 @@ async fn future_consent_overrides_no_later_opt_out_without_a_repair() -> Result<
     for who in ["bo", "signal", "meanwhile", "listed"] {
         shop.start("email.subscribed", who).await?;
     }
-    run(
-        &shop.server,
-        "signal send email.subscribed --customer visitor=v",
-    )
-    .await?;
-    run(
-        &shop.server,
-        "signal send web.login --customer id=merged --customer visitor=v",
-    )
-    .await?;
+    run(&shop.server, "signal send email.subscribed --customer visitor=v").await?;
+    run(&shop.server, "signal send web.login --customer id=merged --customer visitor=v").await?;
     let ignored = send(&shop.client, dated_opt_out("meanwhile")).await?;
     says(&ignored.notes.concat(), "the opt-out was ignored")?;
     let delayed = dated_opt_out("signal");
@@ -297,16 +259,10 @@ async fn future_consent_overrides_no_later_opt_out_without_a_repair() -> Result<
     for who in ["listed", "later", "merged"] {
         run(&shop.server, &list(who)).await?;
     }
-    for (who, words) in [
-        ("bo", "resubscribed since"),
-        ("meanwhile", "unsubscribed since"),
-    ] {
+    for (who, words) in [("bo", "resubscribed since"), ("meanwhile", "unsubscribed since")] {
         let show = format!("customer show id={who}");
         until(words, WHOLE, async || {
-            Ok(run(&shop.server, &show)
-                .await?
-                .contains(words)
-                .then_some(()))
+            Ok(run(&shop.server, &show).await?.contains(words).then_some(()))
         })
         .await?;
     }

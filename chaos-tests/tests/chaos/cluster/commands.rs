@@ -19,11 +19,8 @@ fn journey(version: u32) -> String {
 }
 
 async fn wish(cluster: &Cluster, place: usize, wishes: Vec<Wish>) -> Result<(Code, String)> {
-    let apply = ApplyRequest {
-        wishes: wishes.clone(),
-        actor: "story".into(),
-        ..Default::default()
-    };
+    let apply =
+        ApplyRequest { wishes: wishes.clone(), actor: "story".into(), ..Default::default() };
     let done = refused(cluster.service(place)?.apply(apply).await)?;
     // A dry run must fail with the same error.
     let plan = cluster.service(place)?.plan(PlanRequest { wishes }).await;
@@ -45,18 +42,9 @@ async fn invalid_cluster_commands_are_refused_with_a_reason() -> Result<()> {
         for (wishes, says) in [
             (vec![drain(9)], "there is no node 9; the cluster has nodes"),
             (vec![remove(9)], "there is no node 9; the cluster has nodes"),
-            (
-                all.iter().map(|id| drain(*id)).collect(),
-                "no node would be left",
-            ),
-            (
-                all.iter().map(|id| remove(*id)).collect(),
-                "no node would be left",
-            ),
-            (
-                vec![drain(all[0]), remove(all[0])],
-                "two changes were requested for node",
-            ),
+            (all.iter().map(|id| drain(*id)).collect(), "no node would be left"),
+            (all.iter().map(|id| remove(*id)).collect(), "no node would be left"),
+            (vec![drain(all[0]), remove(all[0])], "two changes were requested for node"),
             (vec![Wish::default()], "a requested change is empty"),
         ] {
             let (code, text) = wish(&cluster, place, wishes.clone()).await?;
@@ -75,21 +63,13 @@ async fn invalid_cluster_commands_are_refused_with_a_reason() -> Result<()> {
             code == Code::FailedPrecondition && text.contains("there is no change 00000000"),
             "{code:?} {text}"
         );
-        let unknown = TransferRequest {
-            shard: 0,
-            to: 9,
-            actor: "story".into(),
-        };
+        let unknown = TransferRequest { shard: 0, to: 9, actor: "story".into() };
         let (code, text) = refused(cluster.service(place)?.transfer(unknown).await)?;
         ensure!(
             code == Code::FailedPrecondition && text.contains('9'),
             "a transfer to an unknown node: {code:?} {text}"
         );
-        let nowhere = TransferRequest {
-            shard: 4,
-            to: all[0],
-            actor: "story".into(),
-        };
+        let nowhere = TransferRequest { shard: 4, to: all[0], actor: "story".into() };
         let (code, text) = refused(cluster.service(place)?.transfer(nowhere).await)?;
         ensure!(
             code == Code::InvalidArgument && text.contains("expected 0 to 3"),
@@ -129,19 +109,10 @@ async fn invalid_cluster_commands_are_refused_with_a_reason() -> Result<()> {
     let status = cluster.whole(4).await?;
     let fourth = cluster.id(place);
     let stranger = status.shards.iter().find_map(|s| {
-        Some((
-            s.shard,
-            *[all[0], all[1], all[2], fourth]
-                .iter()
-                .find(|n| !s.voters.contains(n))?,
-        ))
+        Some((s.shard, *[all[0], all[1], all[2], fourth].iter().find(|n| !s.voters.contains(n))?))
     });
     let (shard, node) = stranger.context("three of four hold each shard")?;
-    let transfer = TransferRequest {
-        shard,
-        to: node,
-        actor: "story".into(),
-    };
+    let transfer = TransferRequest { shard, to: node, actor: "story".into() };
     let (code, text) = refused(cluster.service(0)?.transfer(transfer).await)?;
     ensure!(
         code == Code::FailedPrecondition && text.contains(&node.to_string()),
@@ -167,11 +138,7 @@ async fn invalid_cluster_commands_are_refused_with_a_reason() -> Result<()> {
     let first = &status.shards[0];
     let successor = first.voters.iter().find(|n| **n != first.owner);
     let to = *successor.context("a shard has several voters")?;
-    let transfer = TransferRequest {
-        shard: first.shard,
-        to,
-        actor: "story".into(),
-    };
+    let transfer = TransferRequest { shard: first.shard, to, actor: "story".into() };
     let given = cluster.service(0)?.transfer(transfer).await?.into_inner();
     ensure!(given.owner == to, "asked for {to}: {given:?}");
     // A removed node cannot be drained.
@@ -191,9 +158,7 @@ async fn invalid_cluster_commands_are_refused_with_a_reason() -> Result<()> {
         async || {
             let wishes = gone.clone();
             let plan = cluster.service(0)?.plan(PlanRequest { wishes }).await;
-            Ok(plan
-                .err()
-                .filter(|s| s.message().contains("without a majority")))
+            Ok(plan.err().filter(|s| s.message().contains("without a majority")))
         },
     )
     .await?;
@@ -270,10 +235,7 @@ async fn a_journey_published_through_any_node_is_live_on_all() -> Result<()> {
     for n in 0..16 {
         let (found, shard) = starts_with(&through, &format!("back-{n}")).await?;
         decided += u32::from(owned[shard as usize] == Some(away));
-        ensure!(
-            found == 4,
-            "back again, the owner of shard {shard} decides with version {found}"
-        );
+        ensure!(found == 4, "back again, the owner of shard {shard} decides with version {found}");
     }
     ensure!(decided > 0, "who was away decided nothing: {owned:?}");
     cluster.verify().await.map(drop)

@@ -60,11 +60,7 @@ impl SlowWorker {
                 Ok(json!(1))
             }
         }));
-        SlowWorker {
-            calls,
-            permits,
-            task,
-        }
+        SlowWorker { calls, permits, task }
     }
 
     pub fn calls(&self) -> usize {
@@ -97,18 +93,11 @@ struct Mailing {
 impl Mailing {
     async fn start() -> Result<(Cluster, Mailing)> {
         let relay = MailRelay::listen(0).await?;
-        let setup = Setup {
-            shards: 4,
-            ..with_relay(Setup::default(), &relay.url())
-        };
+        let setup = Setup { shards: 4, ..with_relay(Setup::default(), &relay.url()) };
         let cluster = Cluster::start(3, setup).await?;
         let client = cluster.client()?.with_deadline(DEADLINE_MAX);
         publish(&client, NEWS).await?;
-        let mailing = Mailing {
-            client,
-            relay,
-            enrolled: 0,
-        };
+        let mailing = Mailing { client, relay, enrolled: 0 };
         Ok((cluster, mailing))
     }
 
@@ -159,11 +148,9 @@ impl Mailing {
         self.relay.delay(Duration::ZERO);
         // Each batch gets its own timeout, so that only a mailing that stalls fails.
         for count in (BATCH..=self.enrolled).step_by(BATCH) {
-            until(
-                &format!("{name}: {count} emails arrive"),
-                WHOLE,
-                async || Ok((self.relay.got().len() >= count).then_some(())),
-            )
+            until(&format!("{name}: {count} emails arrive"), WHOLE, async || {
+                Ok((self.relay.got().len() >= count).then_some(()))
+            })
             .await?;
         }
         all_settled(&self.client).await?;
@@ -242,10 +229,8 @@ async fn a_single_node_finishes_its_attempts_before_it_stops() -> Result<()> {
     shop.start("shop.score", "ann").await?;
     shop.start("shop.news", "ann").await?;
     shop.start("shop.news", "bob").await?;
-    eventually("two attempts are running", || {
-        shop.relay.stalled() == 1 && worker.calls() == 1
-    })
-    .await?;
+    eventually("two attempts are running", || shop.relay.stalled() == 1 && worker.calls() == 1)
+        .await?;
 
     shop.server.terminate()?;
     until("the queued email is recalled", STOP, async || {

@@ -17,11 +17,7 @@ pub async fn reports(node: &Server, level: u8, kinds: &[&str]) -> Result<String>
         let (_, metrics) = node.http("/metrics").await?;
         let counted = metrics.lines().filter(|line| !line.ends_with(" 0"));
         let found: Vec<&str> = counted
-            .filter_map(|line| {
-                line.strip_prefix("sojourn_problems{kind=\"")?
-                    .split('"')
-                    .next()
-            })
+            .filter_map(|line| line.strip_prefix("sojourn_problems{kind=\"")?.split('"').next())
             .collect();
         text = format!("{found:?}");
         if found != kinds || !metrics.contains(&format!("\nsojourn_health {level}\n")) {
@@ -36,9 +32,7 @@ pub async fn reports(node: &Server, level: u8, kinds: &[&str]) -> Result<String>
             && text.contains("all well") == (level == 0))
             .then_some(()))
     });
-    agree
-        .await
-        .with_context(|| format!("expected {kinds:?}: {text}"))?;
+    agree.await.with_context(|| format!("expected {kinds:?}: {text}"))?;
     Ok(text)
 }
 
@@ -70,17 +64,8 @@ async fn missing_replicas_and_owners_are_reported_alike_everywhere() -> Result<(
     let status = reports(cluster.node(0), 1, &["node_away", "under_replicated"]).await?;
     says(&status, "node 2 (oslo) cannot be reached")?;
     cluster.kill(2)?;
-    reports(
-        cluster.node(0),
-        2,
-        &[
-            "no_owner",
-            "no_catalog_owner",
-            "node_away",
-            "under_replicated",
-        ],
-    )
-    .await?;
+    reports(cluster.node(0), 2, &["no_owner", "no_catalog_owner", "node_away", "under_replicated"])
+        .await?;
     crate::cluster::ownership::probe(cluster.node(0), 503, "cannot reach a majority").await?;
     let unread = crate::support::execution(
         &all.with_deadline(Duration::from_secs(3)),
@@ -88,10 +73,7 @@ async fn missing_replicas_and_owners_are_reported_alike_everywhere() -> Result<(
         "load",
     )
     .await;
-    says(
-        &format!("{unread:?}"),
-        "has no owner: nodes 2 (oslo) and 3 (oslo) are unreachable",
-    )
+    says(&format!("{unread:?}"), "has no owner: nodes 2 (oslo) and 3 (oslo) are unreachable")
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -102,9 +84,7 @@ async fn a_node_short_of_disk_owns_nothing_and_two_stop_the_signals() -> Result<
     publish(&client, JOURNEY).await?;
     let shorten = async |cluster: &mut Cluster, place| {
         cluster.kill(place)?;
-        cluster
-            .node_mut(place)
-            .set_env("SOJOURN_LIMITS__DISK_FREE_MIN", &i64::MAX.to_string());
+        cluster.node_mut(place).set_env("SOJOURN_LIMITS__DISK_FREE_MIN", &i64::MAX.to_string());
         cluster.begin_again(place)
     };
     shorten(&mut cluster, 1).await?;
@@ -119,14 +99,8 @@ async fn a_node_short_of_disk_owns_nothing_and_two_stop_the_signals() -> Result<
     reports(cluster.node(0), 2, &["no_room", "disk_short"]).await?;
     until("signals are refused", WHOLE, async || {
         let signal = sojourn_client::Signal::new("l.tick").customer("id", "ann");
-        let sent = client
-            .with_deadline(Duration::from_secs(1))
-            .send(signal)
-            .await;
-        Ok(sent
-            .err()
-            .filter(|error| error.cause() == "overloaded_disk")
-            .map(drop))
+        let sent = client.with_deadline(Duration::from_secs(1)).send(signal).await;
+        Ok(sent.err().filter(|error| error.cause() == "overloaded_disk").map(drop))
     })
     .await?;
     crate::cluster::ownership::probe(cluster.node(1), 503, "nearly full").await?;

@@ -10,19 +10,12 @@ use sojourn_chaos_tests::process::{Addresses, Server, Setup};
 use sojourn_chaos_tests::wait::until;
 
 fn small() -> Setup {
-    Setup {
-        shards: 2,
-        ..Setup::default()
-    }
+    Setup { shards: 2, ..Setup::default() }
 }
 
 async fn waiting(addresses: Addresses, all: &[Addresses]) -> Result<Server> {
     let join = all.iter().map(|other| other.peer.to_string()).collect();
-    let mut server = Server::new(Setup {
-        addresses: Some(addresses),
-        join,
-        ..small()
-    })?;
+    let mut server = Server::new(Setup { addresses: Some(addresses), join, ..small() })?;
     server.launch()?;
     until("it waits", WHOLE, async || {
         Ok(server
@@ -37,17 +30,11 @@ async fn waiting(addresses: Addresses, all: &[Addresses]) -> Result<Server> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn identically_configured_nodes_wait_for_init_and_form_one_cluster() -> Result<()> {
-    let all = [
-        Addresses::fixed()?,
-        Addresses::fixed()?,
-        Addresses::fixed()?,
-    ];
+    let all = [Addresses::fixed()?, Addresses::fixed()?, Addresses::fixed()?];
     let (a, b) = (waiting(all[0], &all).await?, waiting(all[1], &all).await?);
     let mut setup = sojourn_client::wire::setup_client::SetupClient::connect(a.url()).await?;
     let (_, why) = crate::support::load::refused(
-        setup
-            .init(sojourn_client::wire::InitRequest::default())
-            .await,
+        setup.init(sojourn_client::wire::InitRequest::default()).await,
     )?;
     says(&why, &format!("{} is not responding", all[2].peer))?;
     let c = waiting(all[2], &all).await?;
@@ -62,10 +49,7 @@ async fn identically_configured_nodes_wait_for_init_and_form_one_cluster() -> Re
         node.ready().await?;
     }
     ensure!(one.cluster_status().await?.cluster == other.cluster_status().await?.cluster);
-    says(
-        &c.commands().ends(1, &["cluster", "init"]).await?,
-        "already exists",
-    )
+    says(&c.commands().ends(1, &["cluster", "init"]).await?, "already exists")
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -81,16 +65,10 @@ async fn bootstrap_on_a_lost_disk_makes_no_second_cluster_in_any_order_of_starts
     cluster.node_mut(0).lose_disk(Vec::new())?;
     cluster.again(0).await?;
     cluster.begin_again(1)?;
-    cluster
-        .node_mut(0)
-        .is_refused("created a second cluster")
-        .await?;
+    cluster.node_mut(0).is_refused("created a second cluster").await?;
     ensure!(cluster.lives(1), "{}", cluster.stderr());
     cluster.kill(1)?;
-    cluster
-        .node_mut(0)
-        .is_refused("created a second cluster")
-        .await
+    cluster.node_mut(0).is_refused("created a second cluster").await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -102,8 +80,7 @@ async fn a_separate_cluster_cannot_join_and_its_copy_cannot_run_alongside_it() -
     mistaken.is_refused("cannot join cluster").await?;
     mistaken.relocate(own, Vec::new());
     mistaken.again().await?;
-    copy.is_refused(&format!("node 1 is already running at {}", own.peer))
-        .await
+    copy.is_refused(&format!("node 1 is already running at {}", own.peer)).await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -151,32 +128,19 @@ async fn nodes_reconnect_after_all_addresses_have_changed() -> Result<()> {
     let loading = load(cluster.client()?, "moved");
     more(&loading, 24).await?;
     let books = loading.finish().await?;
-    let new = [
-        Addresses::fixed()?,
-        Addresses::fixed()?,
-        Addresses::fixed()?,
-    ];
+    let new = [Addresses::fixed()?, Addresses::fixed()?, Addresses::fixed()?];
     for (place, addresses) in new.iter().enumerate() {
         cluster.kill(place)?;
         // Every node gets the same single seed address.
-        cluster
-            .node_mut(place)
-            .relocate(*addresses, vec![new[2].peer.to_string()]);
+        cluster.node_mut(place).relocate(*addresses, vec![new[2].peer.to_string()]);
     }
     for place in 0..3 {
         cluster.begin_again(place)?;
     }
     until("clients learn the new addresses", WHOLE, async || {
         let nodes = cluster.whole(3).await?.nodes;
-        let is_new = |grpc: &str| {
-            new.iter()
-                .any(|addresses| addresses.grpc.to_string() == grpc)
-        };
-        Ok(nodes
-            .iter()
-            .flat_map(|node| &node.info)
-            .all(|info| is_new(&info.grpc))
-            .then_some(()))
+        let is_new = |grpc: &str| new.iter().any(|addresses| addresses.grpc.to_string() == grpc);
+        Ok(nodes.iter().flat_map(|node| &node.info).all(|info| is_new(&info.grpc)).then_some(()))
     })
     .await?;
     all_there_once(&cluster.client()?, "moved", &books).await

@@ -9,10 +9,7 @@ use sojourn_chaos_tests::owners::Auditor;
 use sojourn_chaos_tests::process::Setup;
 use std::time::Duration;
 
-const LOOK: Closeness = Closeness {
-    timelines: 40,
-    receipts: 20,
-};
+const LOOK: Closeness = Closeness { timelines: 40, receipts: 20 };
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: the imports with a kill and a join check the same figures"]
@@ -66,10 +63,7 @@ async fn replacing_every_node_keeps_all_timelines_and_receipts() -> Result<()> {
     let mut chance = chance("all three first nodes replaced")?;
     let part = Part::synthetic(300)?;
     let mut cluster = Cluster::start(3, Setup::default().many_checkpoints()).await?;
-    let all = Closeness {
-        timelines: 1,
-        receipts: 1,
-    };
+    let all = Closeness { timelines: 1, receipts: 1 };
     import_under(Incident::Replace, &mut cluster, &part, &mut chance, all).await?;
     import_again(&cluster, &part).await?;
     cluster.verify().await.map(drop)

@@ -18,36 +18,17 @@ async fn a_customer_and_an_execution_are_located_before_and_after_a_merge() -> R
     let unknown = locate("email=Ada@Example.com").await?;
     let first = send(&client, signal("l.tick", "1", "email=ada@example.com")).await?;
     let id = first.parts[0].execution.as_str();
-    ensure!(
-        unknown["exists"] == false && unknown["hash"] == id[..16],
-        "{unknown}"
-    );
+    ensure!(unknown["exists"] == false && unknown["hash"] == id[..16], "{unknown}");
     ensure!(unknown["shard"] == first.position.context("no position")?.shard);
     ensure!(locate(id).await?["hash"] == unknown["hash"]);
 
-    let merged = send(
-        &client,
-        signal("l.tick", "2", "crm=7 email=ada@example.com"),
-    )
-    .await?;
+    let merged = send(&client, signal("l.tick", "2", "crm=7 email=ada@example.com")).await?;
     let found = locate("crm=7").await?;
-    ensure!(
-        found["exists"] == true && found["hash"] != unknown["hash"],
-        "{found}"
-    );
+    ensure!(found["exists"] == true && found["hash"] != unknown["hash"], "{found}");
     ensure!(found["shard"] == merged.position.context("no position")?.shard);
-    ensure!(
-        found["owner"] == 1 && found["replicas"] == json!([1]),
-        "{found}"
-    );
+    ensure!(found["owner"] == 1 && found["replicas"] == json!([1]), "{found}");
     ensure!(locate(id).await? == found && locate("email=ada@example.com").await? == found);
 
-    says(
-        &cli.ends(0, &["cluster", "locate", id]).await?,
-        "customer  crm=7",
-    )?;
-    says(
-        &cli.ends(2, &["cluster", "locate", "ada"]).await?,
-        "NAME=VALUE",
-    )
+    says(&cli.ends(0, &["cluster", "locate", id]).await?, "customer  crm=7")?;
+    says(&cli.ends(2, &["cluster", "locate", "ada"]).await?, "NAME=VALUE")
 }

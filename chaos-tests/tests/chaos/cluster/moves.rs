@@ -24,19 +24,15 @@ async fn a_blocked_change_names_the_node_and_can_be_cancelled() -> Result<()> {
     cluster.node(fourth).pause()?;
     let change = cluster.apply(vec![drain(cluster.id(1))]).await?;
     ensure!(!change.id.is_empty(), "there was nothing to do");
-    until(
-        "the change names the node",
-        Duration::from_secs(90),
-        async || {
-            let change = cluster.status(0).await?.change;
-            let note = change.map_or_else(String::new, |c| c.note);
-            let says = format!(
-                "waiting for {}, which cannot be reached",
-                cluster.names(0).await?.node(cluster.id(fourth))
-            );
-            Ok(note.contains(&says).then_some(()))
-        },
-    )
+    until("the change names the node", Duration::from_secs(90), async || {
+        let change = cluster.status(0).await?.change;
+        let note = change.map_or_else(String::new, |c| c.note);
+        let says = format!(
+            "waiting for {}, which cannot be reached",
+            cluster.names(0).await?.node(cluster.id(fourth))
+        );
+        Ok(note.contains(&says).then_some(()))
+    })
     .await?;
     more(&loading, 30).await?;
     let cancel = ControlRequest {

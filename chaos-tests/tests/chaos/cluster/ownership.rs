@@ -19,14 +19,11 @@ pub async fn probe(node: &Server, status: u16, text: &str) -> Result<()> {
     let mut last = None;
     let waited = until("the probe agrees", WHOLE, async || {
         last = node.http("/ready/node").await.ok();
-        let agrees = last
-            .as_ref()
-            .is_some_and(|(code, body)| *code == status && body.contains(text));
+        let agrees =
+            last.as_ref().is_some_and(|(code, body)| *code == status && body.contains(text));
         Ok(agrees.then_some(()))
     });
-    waited
-        .await
-        .with_context(|| format!("expected {status} {text:?}, got {last:?}"))
+    waited.await.with_context(|| format!("expected {status} {text:?}, got {last:?}"))
 }
 
 /// Waits until every running node reports a problem of this kind that names the node at `about`.
@@ -36,14 +33,10 @@ async fn all_report(cluster: &Cluster, kind: &str, about: usize) -> Result<()> {
         let mut problems = Vec::new();
         let waited = until(kind, WHOLE, async || {
             problems = cluster.status(place).await.unwrap_or_default().problems;
-            let is_named = problems
-                .iter()
-                .any(|one| one.kind == kind && one.text.contains(&name));
+            let is_named = problems.iter().any(|one| one.kind == kind && one.text.contains(&name));
             Ok(is_named.then_some(()))
         });
-        waited
-            .await
-            .with_context(|| format!("place {place} reports {problems:?}"))?;
+        waited.await.with_context(|| format!("place {place} reports {problems:?}"))?;
     }
     Ok(())
 }
@@ -65,14 +58,10 @@ pub async fn accept_signals(cluster: &Cluster, places: &[usize], phase: &str) ->
         let url = format!("http://{address}/api/v1/signals/send-batch?timeout=2");
         let mut last = String::new();
         let waited = until("all signals are accepted", WHOLE, async || {
-            last = post(&url, &[("content-type", "application/json")], &body)
-                .await?
-                .body;
+            last = post(&url, &[("content-type", "application/json")], &body).await?.body;
             Ok((last.matches("\"receipt\"").count() == CUSTOMERS).then_some(()))
         });
-        waited
-            .await
-            .with_context(|| format!("{phase}, place {place}: {last}"))?;
+        waited.await.with_context(|| format!("{phase}, place {place}: {last}"))?;
     }
     Ok(())
 }
@@ -82,28 +71,18 @@ async fn taken_over(cluster: &Cluster, victim: usize, observer: usize) -> Result
     let mut status = sojourn_client::wire::ClusterStatus::default();
     let waited = until("the others have taken over", WHOLE, async || {
         status = cluster.status(observer).await.unwrap_or_default();
-        let mut owners = status
-            .shards
-            .iter()
-            .map(|shard| shard.owner)
-            .chain([status.catalog_owner]);
-        Ok(owners
-            .all(|owner| owner != 0 && owner != cluster.id(victim))
-            .then_some(()))
+        let mut owners =
+            status.shards.iter().map(|shard| shard.owner).chain([status.catalog_owner]);
+        Ok(owners.all(|owner| owner != 0 && owner != cluster.id(victim)).then_some(()))
     });
-    waited
-        .await
-        .with_context(|| format!("{status:?}{}", cluster.stderr()))
+    waited.await.with_context(|| format!("{status:?}{}", cluster.stderr()))
 }
 
 /// The indexes of the three nodes, starting with the catalog's owner.
 async fn catalog_owner_first(cluster: &Cluster) -> Result<[usize; 3]> {
     let owner = until("the catalog has three voters", WHOLE, async || {
         let status = cluster.view().await?;
-        Ok(cluster
-            .place_of(status.catalog_owner)
-            .ok()
-            .filter(|_| status.catalog_voters.len() == 3))
+        Ok(cluster.place_of(status.catalog_owner).ok().filter(|_| status.catalog_voters.len() == 3))
     })
     .await?;
     Ok([0, 1, 2].map(|n| (owner + n) % 3))
@@ -160,9 +139,8 @@ async fn a_node_with_a_stalled_disk_steps_down_and_its_replacement_waits_for_its
     taken_over(&cluster, a, a).await?;
     accept_signals(&cluster, &[a, b, c], "stalled").await?;
     let (_, metrics) = cluster.node(a).http("/metrics").await?;
-    let stalled = metrics
-        .lines()
-        .find_map(|line| line.strip_prefix("sojourn_disk_stalled_seconds "));
+    let stalled =
+        metrics.lines().find_map(|line| line.strip_prefix("sojourn_disk_stalled_seconds "));
     ensure!(stalled.is_some_and(|seconds| seconds != "0"), "{stalled:?}");
 
     let lost = cluster.id(a);
@@ -179,9 +157,7 @@ async fn a_node_with_a_stalled_disk_steps_down_and_its_replacement_waits_for_its
     })
     .await?;
     probe(cluster.node(a), 503, "still has replicas").await?;
-    cluster
-        .apply(vec![sojourn_chaos_tests::cluster::remove(lost)])
-        .await?;
+    cluster.apply(vec![sojourn_chaos_tests::cluster::remove(lost)]).await?;
     probe(cluster.node(a), 200, "").await?;
     // Once the readiness probe passes, a rolling update would stop the next node, so that must be safe now.
     cluster.kill(b)?;
@@ -213,9 +189,7 @@ async fn a_node_that_is_much_slower_than_its_peers_is_named_and_hands_over() -> 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
 async fn a_node_exits_when_its_disk_stays_stalled() -> Result<()> {
-    let setup = Setup::default()
-        .env("SOJOURN_LIMITS__DISK_STALL_SECONDS", "4")
-        .with_faults();
+    let setup = Setup::default().env("SOJOURN_LIMITS__DISK_STALL_SECONDS", "4").with_faults();
     let mut cluster = Cluster::start(1, setup).await?;
     cluster.faults(0)?.sync_takes(Duration::MAX)?;
     let client = cluster.client()?;

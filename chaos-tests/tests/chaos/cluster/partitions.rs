@@ -25,10 +25,7 @@ const PATIENCE: Duration = Duration::from_secs(3);
 
 /// Converts an identifier to its protobuf form.
 pub fn wire(who: &Identifier) -> WireIdentifier {
-    WireIdentifier {
-        name: who.name.clone(),
-        value: who.value.clone(),
-    }
+    WireIdentifier { name: who.name.clone(), value: who.value.clone() }
 }
 
 /// Reads an execution from one node, without the SDK's failover.
@@ -104,28 +101,20 @@ async fn a_minority_answers_nothing_and_after_healing_all_agree() -> Result<()> 
     let cluster = Cluster::with_links(3, Setup::default()).await?;
     // Isolate the node that owns the most shards.
     let alone = cluster.busiest().await?;
-    let others: Vec<usize> = cluster
-        .running()
-        .into_iter()
-        .filter(|p| *p != alone)
-        .collect();
+    let others: Vec<usize> = cluster.running().into_iter().filter(|p| *p != alone).collect();
     let auditor = Auditor::of(cluster.running().into_iter().map(|p| cluster.node(p).url()))?;
     // Connect only to the majority, so that the client does not spend time on the isolated node.
     let urls: Vec<String> = others.iter().map(|p| cluster.node(*p).url()).collect();
-    let client = Client::builder(urls.join(","))
-        .deadline(Duration::from_secs(40))
-        .connect_lazy()?;
+    let client =
+        Client::builder(urls.join(",")).deadline(Duration::from_secs(40)).connect_lazy()?;
     publish(&client, JOURNEY).await?;
     let customers: Vec<Identifier> = (0..12).map(|n| customer(&format!("c{n}"))).collect();
     let mut receipts = Vec::new();
     for who in &customers {
         receipts.push(once(&client, who, "before").await?);
     }
-    let shards: std::collections::BTreeSet<_> = receipts
-        .iter()
-        .filter_map(|r| r.position)
-        .map(|p| p.shard)
-        .collect();
+    let shards: std::collections::BTreeSet<_> =
+        receipts.iter().filter_map(|r| r.position).map(|p| p.shard).collect();
     let owners = cluster.owners().await?;
     ensure!(
         shards.iter().any(|s| owners[*s as usize] == Some(alone)),
@@ -135,9 +124,7 @@ async fn a_minority_answers_nothing_and_after_healing_all_agree() -> Result<()> 
 
     cluster.links()?.part(&[alone], &others);
     let loading = load(client.clone(), "majority");
-    let minority = Endpoint::from_shared(cluster.node(alone).url())?
-        .connect()
-        .await?;
+    let minority = Endpoint::from_shared(cluster.node(alone).url())?.connect().await?;
     let asked = customers.iter().map(|who| {
         let minority = minority.clone();
         async move {
@@ -153,23 +140,14 @@ async fn a_minority_answers_nothing_and_after_healing_all_agree() -> Result<()> 
     });
     futures::future::try_join_all(asked).await?;
     // A read that allows stale data succeeds, and reports the data's age.
-    let stale = ReadOptions {
-        stale: true,
-        ..Default::default()
-    };
+    let stale = ReadOptions { stale: true, ..Default::default() };
     let who = receipts
         .iter()
-        .find(|r| {
-            r.position
-                .is_some_and(|p| owners[p.shard as usize] == Some(alone))
-        })
+        .find(|r| r.position.is_some_and(|p| owners[p.shard as usize] == Some(alone)))
         .and_then(|r| r.customer.clone())
         .context("a customer whose owner was the minority")?;
     let age = read(minority.clone(), &who, stale).await?;
-    ensure!(
-        age > 0,
-        "cut off for seconds, it says that it is {age} ms old"
-    );
+    ensure!(age > 0, "cut off for seconds, it says that it is {age} ms old");
     // The majority keeps serving every customer.
     more(&loading, 60).await?;
     for who in &customers {

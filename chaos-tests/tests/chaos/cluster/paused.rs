@@ -46,23 +46,15 @@ async fn clients_fail_over_from_a_frozen_node_and_it_serves_nothing_stale() -> R
     let mut seeds = vec![cluster.node(stopped).url()];
     let others = cluster.running().into_iter().filter(|p| *p != stopped);
     seeds.extend(others.map(|p| cluster.node(p).url()));
-    let channel = Endpoint::from_shared(cluster.node(stopped).url())?
-        .connect()
-        .await?;
+    let channel = Endpoint::from_shared(cluster.node(stopped).url())?.connect().await?;
     unmoving(channel.clone(), customer("c0")).await?;
 
     cluster.node(stopped).pause()?;
     // Both new and existing clients must fail over from the frozen node within their deadlines.
-    let usual = Client::builder(seeds.join(","))
-        .deadline(Duration::from_secs(5))
-        .connect()
-        .await?;
+    let usual = Client::builder(seeds.join(",")).deadline(Duration::from_secs(5)).connect().await?;
     for _ in 0..3 {
         usual.journeys().await?;
-        client
-            .with_deadline(Duration::from_secs(5))
-            .journeys()
-            .await?;
+        client.with_deadline(Duration::from_secs(5)).journeys().await?;
     }
     // Create customers that the frozen node does not know about.
     let newcomers: Vec<Identifier> = (0..12).map(|n| customer(&format!("n{n}"))).collect();
@@ -70,9 +62,7 @@ async fn clients_fail_over_from_a_frozen_node_and_it_serves_nothing_stale() -> R
         receipts.push(once(&client, who, "before").await?);
     }
     // Queue requests on the frozen node's socket, so that it may handle them before it learns that it has lost its shards.
-    let sent = newcomers
-        .iter()
-        .map(|who| tokio::spawn(unmoving(channel.clone(), who.clone())));
+    let sent = newcomers.iter().map(|who| tokio::spawn(unmoving(channel.clone(), who.clone())));
     let mut sent = futures::future::join_all(sent);
     let early = tokio::time::timeout(Duration::from_millis(300), &mut sent).await;
     ensure!(early.is_err(), "a stopped node answered");
@@ -80,10 +70,7 @@ async fn clients_fail_over_from_a_frozen_node_and_it_serves_nothing_stale() -> R
     for (answer, who) in sent.await.into_iter().zip(&newcomers) {
         // An error is acceptable, but a stale `no_match` receipt is not.
         if let Ok(Some(receipt)) = answer? {
-            ensure!(
-                !receipt.no_match,
-                "{who} was admitted, and unknown afterwards: {receipt:?}"
-            );
+            ensure!(!receipt.no_match, "{who} was admitted, and unknown afterwards: {receipt:?}");
         }
     }
     cluster.whole(3).await?;

@@ -33,11 +33,7 @@ async fn a_rolling_restart_of_all_nodes_under_load_is_seen_by_no_client() -> Res
     }
     if let Some(mut plain) = plain {
         // `wait` closes the client's stdin, which tells it to stop.
-        ensure!(
-            plain.wait().await?.success(),
-            "a plain client saw errors{}",
-            cluster.stderr()
-        );
+        ensure!(plain.wait().await?.success(), "a plain client saw errors{}", cluster.stderr());
     }
     let books = loading.finish().await?;
     cluster.verify().await?;
@@ -96,56 +92,37 @@ async fn a_node_that_lost_its_disk_rejoins_with_a_new_id() -> Result<()> {
     cluster.begin_again(place)?;
     cluster.node_mut(place).listening().await?;
     let new = cluster.id(place);
-    ensure!(
-        new > 3,
-        "node {old} lost its disk and came back as node {new}"
-    );
+    ensure!(new > 3, "node {old} lost its disk and came back as node {new}");
     ensure!(
         cluster.node(place).addresses() == addresses,
         "it is at the same addresses, and another node all the same"
     );
     more(&loading, 30).await?;
     // The wiped node must join under a new ID, and not be mistaken for the member that it used to be.
-    until(
-        "the new node is active",
-        Duration::from_secs(60),
-        async || {
-            let status = cluster.view().await?;
-            let state = |id: u64| {
-                let mut nodes = status.nodes.iter().filter_map(|n| n.info.as_ref());
-                nodes.find(|n| n.id == id).map(|n| n.state())
-            };
-            let was = state(old);
-            ensure!(was == Some(NodeState::Active), "node {old} is {was:?}");
-            Ok((state(new) == Some(NodeState::Active)).then_some(()))
-        },
-    )
+    until("the new node is active", Duration::from_secs(60), async || {
+        let status = cluster.view().await?;
+        let state = |id: u64| {
+            let mut nodes = status.nodes.iter().filter_map(|n| n.info.as_ref());
+            nodes.find(|n| n.id == id).map(|n| n.state())
+        };
+        let was = state(old);
+        ensure!(was == Some(NodeState::Active), "node {old} is {was:?}");
+        Ok((state(new) == Some(NodeState::Active)).then_some(()))
+    })
     .await?;
-    let lost = until(
-        "the old node is missed",
-        Duration::from_secs(60),
-        async || {
-            let status = cluster.view().await?;
-            let node = status
-                .nodes
-                .into_iter()
-                .find(|n| n.info.as_ref().is_some_and(|i| i.id == old));
-            let node = node.context("it is still a member")?;
-            Ok((!node.reachable).then_some(node))
-        },
-    )
+    let lost = until("the old node is missed", Duration::from_secs(60), async || {
+        let status = cluster.view().await?;
+        let node = status.nodes.into_iter().find(|n| n.info.as_ref().is_some_and(|i| i.id == old));
+        let node = node.context("it is still a member")?;
+        Ok((!node.reachable).then_some(node))
+    })
     .await?;
     ensure!(!lost.why.is_empty(), "{lost:?}");
-    let change = cluster
-        .apply(vec![sojourn_chaos_tests::cluster::remove(old)])
-        .await?;
+    let change = cluster.apply(vec![sojourn_chaos_tests::cluster::remove(old)]).await?;
     cluster.done(&change).await?;
     let status = cluster.whole(3).await?;
     ensure!(
-        status
-            .shards
-            .iter()
-            .all(|s| !s.voters.contains(&old) && s.voters.contains(&new)),
+        status.shards.iter().all(|s| !s.voters.contains(&old) && s.voters.contains(&new)),
         "{:#?}",
         status.shards
     );

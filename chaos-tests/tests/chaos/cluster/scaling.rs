@@ -45,19 +45,13 @@ async fn five_pods_become_three_and_a_removed_one_rejoins_only_if_asked() -> Res
     let (kubernetes, tests) = (tempfile::tempdir()?, Path::new(env!("CARGO_MANIFEST_DIR")));
     let dir = kubernetes.path();
     let claim = |pod: usize| dir.join(format!("persistentvolumeclaim/data-sojourn-{pod}"));
-    symlink(
-        tests.join("tests/chaos/cluster/scaling_kubectl.sh"),
-        dir.join("kubectl"),
-    )?;
+    symlink(tests.join("tests/chaos/cluster/scaling_kubectl.sh"), dir.join("kubectl"))?;
     fs::create_dir(dir.join("persistentvolumeclaim"))?;
     fs::write(dir.join("replicas"), "5")?;
     let mut pods: Vec<Server> = Vec::new();
     for pod in 0..5 {
         let join = Vec::from_iter(pods.first().map(|first| first.addresses().peer.to_string()));
-        let setup = Setup {
-            join,
-            ..Setup::default()
-        };
+        let setup = Setup { join, ..Setup::default() };
         let mut server =
             Server::new(setup.env("SOJOURN_CLUSTER__NAME", &format!("sojourn-{pod}")))?;
         server.launch()?;
@@ -79,14 +73,8 @@ async fn five_pods_become_three_and_a_removed_one_rejoins_only_if_asked() -> Res
     let scale = |pods: &str| -> Result<Command> {
         let mut script = Command::new(tests.join("../packaging/kubernetes/scale.sh"));
         let path = format!("{}:{}", dir.display(), std::env::var("PATH")?);
-        script
-            .arg(pods)
-            .env_clear()
-            .env("PATH", path)
-            .env("WAIT_SECONDS", "120");
-        script
-            .env("SOJOURN", binary::sojourn()?)
-            .env("SOJOURN_SERVER", &url);
+        script.arg(pods).env_clear().env("PATH", path).env("WAIT_SECONDS", "120");
+        script.env("SOJOURN", binary::sojourn()?).env("SOJOURN_SERVER", &url);
         Ok(script)
     };
     says(&exits(2, scale("2")?).await?, "from 3 to 64")?;
@@ -119,28 +107,15 @@ async fn five_pods_become_three_and_a_removed_one_rejoins_only_if_asked() -> Res
     for name in own.iter().map(fs::DirEntry::file_name) {
         // The lock file is not moved, and the socket and temporary files may have disappeared.
         let is_lasting = name != "lock" && Path::new(&name).extension().is_none();
-        ensure!(
-            !is_lasting || aside.join(&name).exists(),
-            "{name:?} was not set aside"
-        );
+        ensure!(!is_lasting || aside.join(&name).exists(), "{name:?} was not set aside");
     }
     ensure!(fs::read_to_string(aside.join("node-id"))?.trim() == old.to_string());
     ensure!(fs::read_to_string(pods[3].data().join("node-id"))?.trim() == "6");
 
     // The data that was set aside could contain any customer, so an erasure must delete it.
-    let erase = [
-        "customer",
-        "erase",
-        "id=c0",
-        "--now",
-        "--yes",
-        "--reason=test",
-    ];
+    let erase = ["customer", "erase", "id=c0", "--now", "--yes", "--reason=test"];
     pods[0].commands().ends(0, &erase).await?;
-    until("the old data is deleted", WHOLE, async || {
-        Ok((!aside.exists()).then_some(()))
-    })
-    .await?;
+    until("the old data is deleted", WHOLE, async || Ok((!aside.exists()).then_some(()))).await?;
 
     // After a lost volume, the cluster settles well before the replacement delay. Removing the old ID still succeeds.
     let (old, seeds) = (pods[2].node(), vec![pods[0].addresses().peer.to_string()]);

@@ -43,11 +43,7 @@ impl Fragile {
         let client = server.client()?;
         publish(&client, JOURNEY).await?;
         publish(&client, ORDER).await?;
-        Ok(Fragile {
-            server,
-            client,
-            points,
-        })
+        Ok(Fragile { server, client, points })
     }
 
     fn break_at(&self, point: &str) -> Result<()> {
@@ -70,20 +66,14 @@ impl Fragile {
     }
 
     async fn until_panics(&self, actor: &str, count: usize) -> Result<()> {
-        self.until_metric(&format!(
-            "sojourn_actor_panics_total{{actor=\"{actor}\"}} {count}"
-        ))
-        .await
+        self.until_metric(&format!("sojourn_actor_panics_total{{actor=\"{actor}\"}} {count}")).await
     }
 
     /// Sends a customer's only signal of this type, and returns its fate in a journey.
     async fn fate(&self, kind: &str, name: &str, journey: &str) -> Result<&'static str> {
         let receipt = send(&self.client, signal(kind, &customer(name), kind)).await?;
         let part = receipt.parts.iter().find(|part| part.journey == journey);
-        Ok(part
-            .and_then(|part| part.fate.as_ref())
-            .context("no fate")?
-            .word())
+        Ok(part.and_then(|part| part.fate.as_ref()).context("no fate")?.word())
     }
 
     async fn until(
@@ -97,9 +87,7 @@ impl Fragile {
 
     async fn resume(&self, held: &Execution) -> Result<()> {
         let id = ExecutionRef::Id(held.id.clone());
-        self.client
-            .resume(&id, &Command::new("ann", "fixed"))
-            .await?;
+        self.client.resume(&id, &Command::new("ann", "fixed")).await?;
         Ok(())
     }
 }
@@ -137,20 +125,11 @@ async fn actors_that_panic_under_load_restart_and_lose_nothing() -> Result<()> {
     let books = busy.finish().await?;
     all_there_once(&node.client, "busy", &books).await?;
     for receipt in &books.receipts {
-        ensure!(
-            matches!(receipt.first_word(), "started" | "moved"),
-            "{receipt:?}"
-        );
+        ensure!(matches!(receipt.first_word(), "started" | "moved"), "{receipt:?}");
     }
-    node.until_metric("sojourn_executions_set_aside_total 0")
-        .await?;
-    node.until_metric("sojourn_problems{kind=\"actor_failed\"} 2")
-        .await?;
-    let status = node
-        .server
-        .commands()
-        .ends(1, &["cluster", "status"])
-        .await?;
+    node.until_metric("sojourn_executions_set_aside_total 0").await?;
+    node.until_metric("sojourn_problems{kind=\"actor_failed\"} 2").await?;
+    let status = node.server.commands().ends(1, &["cluster", "status"]).await?;
     says(&status, "restarted at least one execution")?;
     says(&status, "restarted at least one shard")
 }
@@ -159,11 +138,7 @@ async fn actors_that_panic_under_load_restart_and_lose_nothing() -> Result<()> {
 async fn an_execution_that_keeps_panicking_is_held_with_its_signals_while_others_continue()
 -> Result<()> {
     let mut node = Fragile::start().await?;
-    publish(
-        &node.client,
-        &ORDER.replace("journey: order", "journey: twin"),
-    )
-    .await?;
+    publish(&node.client, &ORDER.replace("journey: order", "journey: twin")).await?;
     let others = load(node.client.clone(), "others");
     node.fate("o.placed", "ada", "order").await?;
 
@@ -175,8 +150,7 @@ async fn an_execution_that_keeps_panicking_is_held_with_its_signals_while_others
     ensure!(node.fate("o.placed", "bob", "order").await? == "refused");
     node.until("ada", "twin", |e| e.stage == "shipped").await?;
     node.until("bob", "twin", |e| e.stage == "placed").await?;
-    node.until_metric("sojourn_executions_set_aside_total 1")
-        .await?;
+    node.until_metric("sojourn_executions_set_aside_total 1").await?;
     more(&others, 10).await?;
     let books = others.finish().await?;
 
@@ -197,17 +171,10 @@ async fn a_command_that_panics_returns_an_error_and_can_be_repeated() -> Result<
     let (client, ada) = (&node.client, customer("ada"));
     node.fate("o.placed", "ada", "order").await?;
     let before = execution(client, &ada, "order").await?;
-    let (id, command) = (
-        ExecutionRef::Id(before.id.clone()),
-        Command::new("ann", "check"),
-    );
+    let (id, command) = (ExecutionRef::Id(before.id.clone()), Command::new("ann", "check"));
 
     node.break_at("execution-order")?;
-    let error = client
-        .hold(&id, &command)
-        .await
-        .err()
-        .context("the command succeeded")?;
+    let error = client.hold(&id, &command).await.err().context("the command succeeded")?;
     says(&error.to_string(), "a bug in Sojourn")?;
     ensure!(execution(client, &ada, "order").await?.events == before.events);
 
@@ -224,10 +191,9 @@ async fn a_command_that_panics_returns_an_error_and_can_be_repeated() -> Result<
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_timer_that_panics_fires_after_the_execution_is_resumed() -> Result<()> {
     let node = Fragile::start().await?;
-    for (name, points) in [
-        ("ada", &["execution-order"][..]),
-        ("bob", &["execution-order", "held-order"]),
-    ] {
+    for (name, points) in
+        [("ada", &["execution-order"][..]), ("bob", &["execution-order", "held-order"])]
+    {
         node.fate("o.placed", name, "order").await?;
         points.iter().try_for_each(|point| node.break_at(point))?;
         node.server.faults()?.skip(Duration::from_hours(25))?;
@@ -244,11 +210,7 @@ async fn a_timer_that_panics_fires_after_the_execution_is_resumed() -> Result<()
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_action_whose_result_panics_is_not_sent_again() -> Result<()> {
     let (node, hook) = (Fragile::start().await?, Hook::listen(b"").await?);
-    let endpoint = Endpoint {
-        name: "crm".into(),
-        url: hook.url().into(),
-        ..Endpoint::default()
-    };
+    let endpoint = Endpoint { name: "crm".into(), url: hook.url().into(), ..Endpoint::default() };
     node.client.put_endpoint(endpoint, "test").await?;
     let journey = "
 journey: notify
@@ -259,20 +221,15 @@ stages:
 ";
     publish(&node.client, journey).await?;
     let cli = node.server.commands();
-    for (name, points, failed) in [
-        ("ada", &["execution-notify"][..], 0),
-        ("bob", &["execution-notify", "held-notify"], 1),
-    ] {
-        cli.ends(0, &["sending", "pause", "--reason", "test"])
-            .await?;
+    for (name, points, failed) in
+        [("ada", &["execution-notify"][..], 0), ("bob", &["execution-notify", "held-notify"], 1)]
+    {
+        cli.ends(0, &["sending", "pause", "--reason", "test"]).await?;
         node.fate("n.start", name, "notify").await?;
         points.iter().try_for_each(|point| node.break_at(point))?;
         cli.ends(0, &["sending", "resume"]).await?;
         let held = node.until(name, "notify", is_set_aside).await?;
-        ensure!(
-            held.owed.is_empty() && held.failed.len() == failed,
-            "{held:?}"
-        );
+        ensure!(held.owed.is_empty() && held.failed.len() == failed, "{held:?}");
         node.repair()?;
     }
     ensure!(hook.got().len() == 2);

@@ -66,22 +66,8 @@ const COMMANDS: [&[&str]; 8] = [
     &["journey", "show", "aufnahme"],
     &["journey", "report", "aufnahme"],
     &["execution", "list", "--journey", "aufnahme"],
-    &[
-        "execution",
-        "show",
-        "--customer",
-        "id=waits",
-        "--journey",
-        "aufnahme",
-    ],
-    &[
-        "execution",
-        "why",
-        "--customer",
-        "id=waits",
-        "--journey",
-        "aufnahme",
-    ],
+    &["execution", "show", "--customer", "id=waits", "--journey", "aufnahme"],
+    &["execution", "why", "--customer", "id=waits", "--journey", "aufnahme"],
     &["signal", "unmatched", "--journey", "aufnahme"],
     &["cluster", "status"],
 ];
@@ -111,15 +97,12 @@ const PASSING: [&str; 17] = [
 async fn answers(server: &Server) -> Result<serde_json::Value> {
     let mut all = serde_json::Map::new();
     for command in COMMANDS {
-        let output = server
-            .run(command.iter().copied().chain(["--json"]))
-            .await?;
+        let output = server.run(command.iter().copied().chain(["--json"])).await?;
         ensure!(output.status.success(), "{command:?}: {output:?}");
         let lines = String::from_utf8(output.stdout)?;
         // one value, or one a line
-        let values: Result<Vec<serde_json::Value>, _> = serde_json::Deserializer::from_str(&lines)
-            .into_iter()
-            .collect();
+        let values: Result<Vec<serde_json::Value>, _> =
+            serde_json::Deserializer::from_str(&lines).into_iter().collect();
         all.insert(command.join(" "), values?.into());
     }
     Ok(all.into())
@@ -158,8 +141,7 @@ fn missing(place: &str, then: &serde_json::Value, now: &serde_json::Value) -> Ve
         }
         (V::Array(then), V::Array(now)) if then.len() == now.len() => {
             let both = then.iter().zip(now);
-            both.flat_map(|(then, now)| missing(place, then, now))
-                .collect()
+            both.flat_map(|(then, now)| missing(place, then, now)).collect()
         }
         (V::Number(_), V::Number(_)) | (V::String(_), V::String(_)) if passing => Vec::new(),
         (V::Bool(_), V::Bool(_)) if is_release => Vec::new(),
@@ -253,9 +235,7 @@ async fn read(place: &Path) -> Result<()> {
         let from = server.scratch().join("backups");
         tar::Archive::new(GzDecoder::new(backup)).unpack(&from)?;
         let (new, _) = restored(&from.display().to_string(), Setup::default()).await?;
-        new.commands()
-            .ends(0, &["cluster", "begin-restored"])
-            .await?;
+        new.commands().ends(0, &["cluster", "begin-restored"]).await?;
         let now = timelines(&new).await?;
         ensure!(now == then, "restored: {now}");
     }
@@ -278,10 +258,7 @@ async fn read(place: &Path) -> Result<()> {
     if place.join("metrics.txt").exists() {
         let then = std::fs::read_to_string(place.join("metrics.txt"))?;
         let now = metrics(&server).await?;
-        let gone: Vec<&str> = then
-            .lines()
-            .filter(|line| !now.iter().any(|n| n == line))
-            .collect();
+        let gone: Vec<&str> = then.lines().filter(|line| !now.iter().any(|n| n == line)).collect();
         ensure!(gone.is_empty(), "metrics that are gone: {gone:#?}");
     }
     server.crash().await
@@ -302,10 +279,7 @@ async fn keep(place: &Path) -> Result<()> {
     let timelines = timelines(&server).await?;
     let answers = answers(&server).await?;
     serde_json::to_writer_pretty(File::create(place.join("answers.json"))?, &answers)?;
-    std::fs::write(
-        place.join("metrics.txt"),
-        metrics(&server).await?.join("\n"),
-    )?;
+    std::fs::write(place.join("metrics.txt"), metrics(&server).await?.join("\n"))?;
     server.kill()?;
     serde_json::to_writer_pretty(File::create(place.join("timelines.json"))?, &timelines)?;
     // A killed node leaves its socket behind, which an archive cannot hold.
@@ -313,13 +287,7 @@ async fn keep(place: &Path) -> Result<()> {
     pack(&server.data(), &place.join("data.tar.gz"))?;
     server.again().await?;
     let backups = server.scratch().join("backups");
-    server
-        .commands()
-        .ends(
-            0,
-            &["backup", "now", "--to", &backups.display().to_string()],
-        )
-        .await?;
+    server.commands().ends(0, &["backup", "now", "--to", &backups.display().to_string()]).await?;
     // A running node keeps replacing the files of its consent log.
     server.stop().await?;
     pack(&backups, &place.join("backup.tar.gz"))
@@ -338,9 +306,7 @@ async fn what_earlier_versions_wrote_is_read() -> Result<()> {
     for entry in std::fs::read_dir(folder())? {
         let place = entry?.path();
         kept += 1;
-        read(&place)
-            .await
-            .with_context(|| place.display().to_string())?;
+        read(&place).await.with_context(|| place.display().to_string())?;
     }
     ensure!(kept > 0, "nothing is kept in {}", folder().display());
     Ok(())

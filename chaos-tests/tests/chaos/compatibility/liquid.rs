@@ -32,21 +32,14 @@ async fn tags_run_once_an_earlier_journey_is_edited() -> Result<()> {
     tar::Archive::new(GzDecoder::new(EARLIER)).unpack(server.data())?;
     server.again().await?;
     let client = server.client()?;
-    let mut shop = Shop {
-        server,
-        relay,
-        client,
-    };
+    let mut shop = Shop { server, relay, client };
     sends(&shop, "web.left", "ann", BROKEN).await?;
     let offer = shop.client.journey("offer", None).await?;
     ensure!(offer.literal_tags);
     ensure!(shop.client.publish(&offer.text, "test").await?.unchanged);
     let edited = format!("{}\n# edited", offer.text);
     let refused = shop.client.publish(&edited, "test").await.err();
-    says(
-        &refused.context("a refusal")?.to_string(),
-        "feature level 9",
-    )?;
+    says(&refused.context("a refusal")?.to_string(), "feature level 9")?;
     let other = |subject| {
         offer
             .text
@@ -99,13 +92,7 @@ async fn an_earlier_template_keeps_its_meaning_when_it_is_saved_or_restored() ->
     let (client, cli) = (server.client()?, server.commands());
     client.put_template("cart", TEXT, None, "test").await?;
     cli.ends(0, &["cluster", "upgrade", "--finish"]).await?;
-    let preview = [
-        "template",
-        "preview",
-        "cart",
-        "--vars",
-        r#"{"items":[1,2]}"#,
-    ];
+    let preview = ["template", "preview", "cart", "--vars", r#"{"items":[1,2]}"#];
     for (edit, subject) in [("", "some items"), ("!", "2 items"), ("", "some items")] {
         let text = format!("{TEXT}{edit}");
         client.put_template("cart", &text, None, "test").await?;
@@ -122,16 +109,12 @@ async fn only_level_9_refuses_the_tags_of_a_relay() -> Result<()> {
         let server = start_on_kept(release).await?;
         let (client, cli) = (server.client()?, server.commands());
         let receiver = Hook::listen(b"").await?;
-        cli.ends(0, &["endpoint", "put", "crm", "--url", receiver.url()])
-            .await?;
-        client
-            .put_template("relay", "Subject: Hi\n\nHi", None, "test")
-            .await?;
+        cli.ends(0, &["endpoint", "put", "crm", "--url", receiver.url()]).await?;
+        client.put_template("relay", "Subject: Hi\n\nHi", None, "test").await?;
         let saved = client.put_template("relay", TEMPLATE, None, "test").await;
         for refusal in [saved.err(), client.publish(JOURNEY, "test").await.err()] {
-            let names_level = refusal
-                .as_ref()
-                .map(|why| why.to_string().contains("feature level 10"));
+            let names_level =
+                refusal.as_ref().map(|why| why.to_string().contains("feature level 10"));
             ensure!(names_level == is_refused.then_some(true), "{refusal:?}");
         }
     }
@@ -148,10 +131,9 @@ fn a_link_is_reported_only_if_markdown_alters_its_relay_tag() -> Result<()> {
         ("[[UNSUB_LINK_EN]]", false),
         ("*|UNSUB:https://shop.example/bye|*", false),
     ] {
-        for (link, works) in [
-            (format!("[x]({tag})"), survives),
-            (format!("<a href=\"{tag}\">x</a>"), true),
-        ] {
+        for (link, works) in
+            [(format!("[x]({tag})"), survives), (format!("<a href=\"{tag}\">x</a>"), true)]
+        {
             let text = format!("Subject: Hi\n\nLeave {link}");
             let source = Source::read(&text, Syntax::Liquid).map_err(anyhow::Error::msg)?;
             ensure!(source.unfilled_html().contains(tag) == works, "{link}");

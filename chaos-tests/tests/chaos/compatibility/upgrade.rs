@@ -38,9 +38,7 @@ pub async fn start_on_kept(name: &str) -> Result<Server> {
 }
 
 pub async fn start_on_kept_with(name: &str, setup: Setup) -> Result<Server> {
-    let kept = Path::new(env!("CARGO_MANIFEST_DIR"))
-        .join("fixtures")
-        .join(name);
+    let kept = Path::new(env!("CARGO_MANIFEST_DIR")).join("fixtures").join(name);
     let mut server = Server::new(setup)?;
     let data = GzDecoder::new(std::fs::File::open(kept.join("data.tar.gz"))?);
     tar::Archive::new(data).unpack(server.data())?;
@@ -60,10 +58,7 @@ fn format_of(server: &Server) -> Result<String> {
 async fn is_at_level(server: &Server, level: u32) -> Result<()> {
     let status = server.commands().json(&["cluster", "status"]).await?;
     let pending = level < NEWEST_LEVEL;
-    ensure!(
-        status["feature_level"] == level && status["upgrade_pending"] == pending,
-        "{status}"
-    );
+    ensure!(status["feature_level"] == level && status["upgrade_pending"] == pending, "{status}");
     let (_, metrics) = server.http("/metrics").await?;
     says(&metrics, &format!("\nsojourn_feature_level {level}\n"))?;
     let pending_metric = format!("\nsojourn_upgrade_pending {}\n", u8::from(pending));
@@ -121,15 +116,9 @@ async fn backup_keeps_level(cluster: &Cluster, level: u32) -> Result<()> {
 async fn a_new_cluster_has_the_newest_level_and_keeps_it_while_a_node_is_down() -> Result<()> {
     let mut cluster = Cluster::start(3, Setup::default()).await?;
     let cli = cluster.node(0).commands();
-    says(
-        &cli.ends(0, &["--version"]).await?,
-        &format!(" (feature level {NEWEST_LEVEL})"),
-    )?;
+    says(&cli.ends(0, &["--version"]).await?, &format!(" (feature level {NEWEST_LEVEL})"))?;
     is_at_level(cluster.node(2), NEWEST_LEVEL).await?;
-    says(
-        &cli.ends(0, FINISH).await?,
-        &format!("already at feature level {NEWEST_LEVEL}"),
-    )?;
+    says(&cli.ends(0, FINISH).await?, &format!("already at feature level {NEWEST_LEVEL}"))?;
     succeeds(&cli, PUT_HOOK).await?;
     restart_without_the_third(&mut cluster, |_| Ok(())).await?;
     succeeds(&cli, "hook renew shop --now").await?;
@@ -146,20 +135,15 @@ async fn an_upgraded_cluster_stays_at_level_7_until_the_upgrade_is_finished() ->
     let journey = cluster.node(1).scratch().join("reminder.yaml");
     std::fs::write(&journey, LEVEL_8_JOURNEY)?;
     let journey = journey.display().to_string();
-    let level_8_commands = [
-        ["journey", "publish", &journey],
-        ["suppression", "add", "ann@example.org"],
-    ];
+    let level_8_commands =
+        [["journey", "publish", &journey], ["suppression", "add", "ann@example.org"]];
     for command in &level_8_commands {
         let refusal = cli.ends(1, command).await?;
         says(&refusal, "feature level 8 is required")?;
         says(&refusal, "sojourn cluster upgrade --finish")?;
     }
-    let level_9_commands = [
-        "execution daily",
-        "execution list --batch 1",
-        "execution count --batch 1",
-    ];
+    let level_9_commands =
+        ["execution daily", "execution list --batch 1", "execution count --batch 1"];
     for command in level_9_commands {
         let refusal = cli.ends(1, &Vec::from_iter(command.split(' '))).await?;
         says(&refusal, "feature level 9 is required")?;
@@ -175,17 +159,12 @@ async fn an_upgraded_cluster_stays_at_level_7_until_the_upgrade_is_finished() ->
     backup_keeps_level(&cluster, 7).await?;
 
     // The level 7 release leaves no `level` file, so this is how the first start after it goes.
-    restart_without_the_third(&mut cluster, |data| {
-        std::fs::remove_file(data.join("level"))
-    })
-    .await?;
+    restart_without_the_third(&mut cluster, |data| std::fs::remove_file(data.join("level")))
+        .await?;
     succeeds(&cli, "hook renew shop --now").await?;
     says(&cli.ends(1, CHECK).await?, "cannot reach node 3")?;
     let third = cluster.names(0).await?.node(3);
-    says(
-        &cli.ends(1, FINISH).await?,
-        &format!("{third} is unreachable"),
-    )?;
+    says(&cli.ends(1, FINISH).await?, &format!("{third} is unreachable"))?;
     cluster.again(2).await?;
     cluster.whole(3).await?;
     for place in 0..3 {
@@ -196,15 +175,9 @@ async fn an_upgraded_cluster_stays_at_level_7_until_the_upgrade_is_finished() ->
         Ok((cli.json(CHECK).await?["can_finish"] == true).then_some(()))
     })
     .await?;
-    says(
-        &cli.ends(0, FINISH).await?,
-        &format!("rose from 7 to {NEWEST_LEVEL}"),
-    )?;
+    says(&cli.ends(0, FINISH).await?, &format!("rose from 7 to {NEWEST_LEVEL}"))?;
     for place in 0..3 {
-        ensure!(
-            format_of(cluster.node(place))? == marked(NEWEST_LEVEL),
-            "place {place}"
-        );
+        ensure!(format_of(cluster.node(place))? == marked(NEWEST_LEVEL), "place {place}");
     }
     for command in &level_8_commands {
         cli.ends(0, command).await?;
@@ -215,10 +188,8 @@ async fn an_upgraded_cluster_stays_at_level_7_until_the_upgrade_is_finished() ->
     backup_keeps_level(&cluster, NEWEST_LEVEL).await?;
 
     // The catalog has the level, even if every node loses its own record of it.
-    restart_without_the_third(&mut cluster, |data| {
-        std::fs::remove_file(data.join("level"))
-    })
-    .await?;
+    restart_without_the_third(&mut cluster, |data| std::fs::remove_file(data.join("level")))
+        .await?;
     for place in [0, 1] {
         is_at_level(cluster.node(place), NEWEST_LEVEL).await?;
     }
@@ -231,10 +202,7 @@ async fn a_folder_of_the_first_release_reaches_level_7_and_locks_that_release_ou
     let cli = server.commands();
     succeeds(&cli, PUT_HOOK).await?;
     ensure!(format_of(&server)? == "sojourn 1 level 7\n");
-    says(
-        &cli.ends(0, FINISH).await?,
-        &format!("rose from 7 to {NEWEST_LEVEL}"),
-    )?;
+    says(&cli.ends(0, FINISH).await?, &format!("rose from 7 to {NEWEST_LEVEL}"))?;
     is_at_level(&server, NEWEST_LEVEL).await
 }
 
@@ -265,10 +233,7 @@ async fn a_cluster_at_level_10_keeps_its_features_and_its_level_until_the_upgrad
 -> Result<()> {
     let cluster = Cluster::grow(start_on_kept("0.4.0").await?, 1, Setup::default()).await?;
     let cli = cluster.commands();
-    for command in [
-        "customer messages id=waits",
-        "journey deactivate aufnahme --mode pause",
-    ] {
+    for command in ["customer messages id=waits", "journey deactivate aufnahme --mode pause"] {
         succeeds(&cli, command).await?;
     }
     is_at_level(cluster.node(0), 10).await?;
@@ -284,9 +249,7 @@ async fn a_folder_of_a_later_level_is_refused() -> Result<()> {
     server.stop().await?;
     let later = NEWEST_LEVEL + 1;
     std::fs::write(server.data().join("FORMAT"), marked(later))?;
-    server
-        .is_refused(&format!("it is at feature level {later}"))
-        .await
+    server.is_refused(&format!("it is at feature level {later}")).await
 }
 
 /// The status service of a node that runs the level 7 release.
@@ -344,9 +307,7 @@ async fn the_upgrade_cannot_be_finished_while_a_node_runs_the_previous_release()
     let cli = server.commands();
     until("the old node is named", WHOLE, async || {
         let refusal = cli.ends(1, FINISH).await?;
-        Ok(refusal
-            .contains("node 2 runs an earlier version")
-            .then_some(()))
+        Ok(refusal.contains("node 2 runs an earlier version").then_some(()))
     })
     .await?;
     let report = cli.json(CHECK).await?;
@@ -368,11 +329,7 @@ async fn a_cluster_refuses_nodes_below_its_level() -> Result<()> {
     let address = listener.local_addr()?.to_string();
 
     let mut nodes = NodesClient::connect(peer_url(&server)).await?;
-    let status = wire::StatusRequest {
-        cluster: cluster.clone(),
-        from: 2,
-        ..Default::default()
-    };
+    let status = wire::StatusRequest { cluster: cluster.clone(), from: 2, ..Default::default() };
     let joined = nodes.join(old_join(&address)).await.err();
     for refusal in [joined, nodes.status(status).await.err()] {
         // the code on which the released binaries exit
@@ -383,12 +340,7 @@ async fn a_cluster_refuses_nodes_below_its_level() -> Result<()> {
     let introduction = wire::Introduction {
         cluster,
         node: 2,
-        starts: vec![wire::Start {
-            number: 1,
-            id: 1,
-            beats: 0,
-            peer: address,
-        }],
+        starts: vec![wire::Start { number: 1, id: 1, beats: 0, peer: address }],
         ..Default::default()
     };
     let mut identity = IdentityClient::connect(peer_url(&server)).await?;

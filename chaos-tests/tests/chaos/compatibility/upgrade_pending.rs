@@ -79,18 +79,9 @@ async fn waiting_messages_and_open_tasks_survive_the_upgrade_from_level_8() -> R
 
     for task in &before {
         let id = task["id"].as_str().context("an ID")?;
-        let said = cli
-            .ends(0, &["task", "complete", id, "--outcome", "ok"])
-            .await?;
+        let said = cli.ends(0, &["task", "complete", id, "--outcome", "ok"]).await?;
         let is_outdated = task["outdated"] == true;
-        says(
-            &said,
-            if is_outdated {
-                "decides nothing"
-            } else {
-                "approved"
-            },
-        )?;
+        says(&said, if is_outdated { "decides nothing" } else { "approved" })?;
     }
     ensure!(before.iter().filter(|t| t["outdated"] == true).count() == 1);
     for name in PEOPLE {
@@ -101,10 +92,7 @@ async fn waiting_messages_and_open_tasks_survive_the_upgrade_from_level_8() -> R
         let mail = relay.got().into_iter();
         let mail = mail.filter(|mail| mail.to == format!("{name}@example.org"));
         let subjects: Vec<String> = mail.map(|mail| mail.header("Subject")).collect();
-        ensure!(
-            subjects == ["Received", "Next steps"],
-            "{name}: {subjects:?}"
-        );
+        ensure!(subjects == ["Received", "Next steps"], "{name}: {subjects:?}");
     }
     Ok(())
 }

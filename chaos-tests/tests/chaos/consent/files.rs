@@ -20,12 +20,7 @@ stages:
 
 /// Runs a command on a file with this content, and returns its output.
 async fn read(shop: &Shop, code: i32, command: &str, content: &str) -> Result<String> {
-    let path = shop
-        .server
-        .scratch()
-        .join("people.csv")
-        .display()
-        .to_string();
+    let path = shop.server.scratch().join("people.csv").display().to_string();
     std::fs::write(&path, content)?;
     let args = Vec::from_iter(command.split(' ').chain([path.as_str()]));
     shop.server.commands().ends(code, &args).await
@@ -37,30 +32,15 @@ async fn opt_outs_in_files_stop_messages_and_unclear_files_change_nothing() -> R
     publish(&shop.client, OFFER).await?;
     publish(&shop.client, TEXT).await?;
     let import = "signal import --no-resume --yes --customer id=id --attributes email --type-const";
-    let (offers, sync) = (
-        format!("{import} shop.offer"),
-        format!("{import} crm.synced --id id"),
-    );
+    let (offers, sync) = (format!("{import} shop.offer"), format!("{import} crm.synced --id id"));
 
     let rows = String::from_iter((0..1_200).map(|n| format!("{n},p{n}@example.org,no\n")));
     let unclear = format!("id,email,consent\na,a@example.org,yes\n{rows}z,z@example.org,paused\n");
     for command in [&offers, "suppression import", "customer enrol offer --yes"] {
-        says(
-            &read(&shop, 2, command, &unclear).await?,
-            "\"paused\" (line 1203)",
-        )?;
+        says(&read(&shop, 2, command, &unclear).await?, "\"paused\" (line 1203)")?;
     }
-    ensure!(
-        shop.client
-            .list_customers("", 0, "")
-            .await?
-            .customers
-            .is_empty()
-    );
-    says(
-        &shop.run(&["suppression", "list"]).await?,
-        "no suppressed addresses",
-    )?;
+    ensure!(shop.client.list_customers("", 0, "").await?.customers.is_empty());
+    says(&shop.run(&["suppression", "list"]).await?, "no suppressed addresses")?;
 
     // Bo's opt-out comes after the row that would send the offer. Cy refuses only SMS.
     let contacts = "id,email,phone,Accepts Email Marketing,Accepts SMS Marketing\n\
@@ -69,27 +49,18 @@ async fn opt_outs_in_files_stop_messages_and_unclear_files_change_nothing() -> R
                     di,di@example.org,+15005550007,no,yes\n\
                     ed,ed@example.org,+15005550008,yes,yes\n\
                     bo,bo@example.org,,no,no\n";
-    for (journey, expected) in [
-        ("offer", "opted out on line 6"),
-        ("text", "Accepts SMS Marketing is \"no\""),
-    ] {
-        let review = read(
-            &shop,
-            1,
-            &format!("customer enrol {journey} --dry-run"),
-            contacts,
-        )
-        .await?;
+    for (journey, expected) in
+        [("offer", "opted out on line 6"), ("text", "Accepts SMS Marketing is \"no\"")]
+    {
+        let review =
+            read(&shop, 1, &format!("customer enrol {journey} --dry-run"), contacts).await?;
         says(&review, "2 to enrol")?;
         says(&review, expected)?;
     }
     read(&shop, 0, &format!("{offers} --attributes phone"), contacts).await?;
     for (who, emails) in [("cy", 1), ("ed", 1), ("di", 0), ("bo", 0)] {
         shop.settled(who, "offer").await?;
-        ensure!(
-            shop.subjects(&format!("{who}@example.org")).len() == emails,
-            "{who}"
-        );
+        ensure!(shop.subjects(&format!("{who}@example.org")).len() == emails, "{who}");
     }
     says(
         &read(&shop, 0, "suppression import", contacts).await?,
@@ -103,17 +74,8 @@ async fn opt_outs_in_files_stop_messages_and_unclear_files_change_nothing() -> R
         (&sync, "unsubscribed", false),
         (&offers, "subscribed", false),
     ] {
-        read(
-            &shop,
-            0,
-            command,
-            &format!("id,email,status\nflo,flo@example.org,{value}"),
-        )
-        .await?;
-        ensure!(
-            shop.offer("flo", "flo@example.org").await? == arrives,
-            "{value}"
-        );
+        read(&shop, 0, command, &format!("id,email,status\nflo,flo@example.org,{value}")).await?;
+        ensure!(shop.offer("flo", "flo@example.org").await? == arrives, "{value}");
     }
 
     // An opt-out in imported history applies even if its row is invalid, unless the customer has consented since.
@@ -121,16 +83,10 @@ async fn opt_outs_in_files_stop_messages_and_unclear_files_change_nothing() -> R
     let history = "id,email,at,opt_out\ngil,,2020-01-05T10:00:00Z,Y\nhal,,2020-01-05T10:00:00Z,Y\nivy,,some day,Y";
     for (flags, stops) in [("--history --strict", true), ("--history", false)] {
         let output = read(&shop, 1, &format!("{sync} --time at {flags}"), history).await?;
-        ensure!(
-            output.contains("opt-outs may not be recorded") == stops,
-            "{output}"
-        );
+        ensure!(output.contains("opt-outs may not be recorded") == stops, "{output}");
     }
     for (who, arrives) in [("gil", false), ("hal", true), ("ivy", false)] {
-        ensure!(
-            shop.offer(who, &format!("{who}@example.org")).await? == arrives,
-            "{who}"
-        );
+        ensure!(shop.offer(who, &format!("{who}@example.org")).await? == arrives, "{who}");
     }
     Ok(())
 }

@@ -32,10 +32,7 @@ fn new_person() -> (u64, String, String) {
 async fn covered(client: &Client, email: &str, phone: &str) -> Result<Vec<Covers>> {
     let mut all = Vec::new();
     for address in [email, phone] {
-        let request = ListSuppressionsRequest {
-            address: address.to_owned(),
-            ..Default::default()
-        };
+        let request = ListSuppressionsRequest { address: address.to_owned(), ..Default::default() };
         for entry in client.suppressions(request).await?.suppressions {
             all.push(match entry.reason() {
                 SuppressionReason::Unsubscribed if address == phone => Covers::Phone,
@@ -48,14 +45,8 @@ async fn covered(client: &Client, email: &str, phone: &str) -> Result<Vec<Covers
 }
 
 async fn is_unsubscribed(client: &Client, name: &str, value: &str) -> Result<bool> {
-    let customer = client
-        .customer(&Identifier::new(name, value), Read::default())
-        .await?;
-    Ok(customer
-        .consent
-        .context("unknown consent")?
-        .unsubscribed_at
-        .is_some())
+    let customer = client.customer(&Identifier::new(name, value), Read::default()).await?;
+    Ok(customer.consent.context("unknown consent")?.unsubscribed_at.is_some())
 }
 
 async fn every_opt_out_is_listed(client: &Client, vendors: &Vendors) -> Result<()> {
@@ -72,17 +63,11 @@ async fn nothing_else_is_listed(client: &Client, vendors: &Vendors) -> Result<()
     for (name, requests) in section("nothing")? {
         let (id, email, phone) = new_person();
         for event in requests.as_array().context("not a list")? {
-            vendors
-                .send(preset_of(&name), event, (id, &email, &phone))
-                .await?
-                .with_status(200)?;
+            vendors.send(preset_of(&name), event, (id, &email, &phone)).await?.with_status(200)?;
         }
         let found = covered(client, &email, &phone).await?;
         ensure!(found.is_empty(), "{name}: {found:?}");
-        let failures = client
-            .hook(&format!("{}_events", preset_of(&name)))
-            .await?
-            .failures;
+        let failures = client.hook(&format!("{}_events", preset_of(&name))).await?.failures;
         ensure!(failures.is_empty(), "{name}: {failures:?}");
     }
     Ok(())
@@ -95,10 +80,8 @@ async fn only_newer_consent_lifts_an_opt_out(server: &Server, vendors: &Vendors)
         r#"signal send app.joined --customer email={email} --attributes {{"plan":"gold"}}"#
     );
     run(server, &create).await?;
-    let (mail, sms) = (
-        "customers_email_marketing_consent/update",
-        "customers_marketing_consent/update",
-    );
+    let (mail, sms) =
+        ("customers_email_marketing_consent/update", "customers_marketing_consent/update");
     let both = [Covers::Email, Covers::Phone];
     let send = async |topic: &str, state: &str, year: Option<u16>| {
         let time = year.map(|year| format!("{year}-01-01T00:00:00Z"));
@@ -110,10 +93,7 @@ async fn only_newer_consent_lifts_an_opt_out(server: &Server, vendors: &Vendors)
             }
         };
         let event = json!({ "topic": topic, "body": body });
-        vendors
-            .send("shopify", &event, person)
-            .await?
-            .with_status(200)?;
+        vendors.send("shopify", &event, person).await?.with_status(200)?;
         covered(&client, &email, &phone).await
     };
     for (topic, state, year, expected) in [
@@ -141,9 +121,7 @@ async fn only_newer_consent_lifts_an_opt_out(server: &Server, vendors: &Vendors)
     let consent = json!({ "state": "subscribed", "consent_updated_at": "$NOW" });
     let body =
         json!({ "customer_id": id, "email_address": email, "email_marketing_consent": consent });
-    vendors
-        .send("shopify", &json!({ "topic": mail, "body": body }), person)
-        .await?;
+    vendors.send("shopify", &json!({ "topic": mail, "body": body }), person).await?;
     ensure!(covered(&client, &email, &phone).await? == [Covers::AllEmail]);
     Ok(())
 }
@@ -156,10 +134,7 @@ async fn notices_do_not_recreate_an_erased_customer(
     let (client, (id, email, phone)) = (server.client()?, new_person());
     let send = async |topic: &str, body: &Value| {
         let event = json!({ "topic": topic, "body": body });
-        vendors
-            .send("shopify", &event, (id, &email, &phone))
-            .await?
-            .with_status(200)
+        vendors.send("shopify", &event, (id, &email, &phone)).await?.with_status(200)
     };
     let key = Identifier::new("email", email.as_str());
     let opt_out =
@@ -169,38 +144,22 @@ async fn notices_do_not_recreate_an_erased_customer(
     let record = client.customer(&key, Read::default()).await?;
     ensure!(record.attributes.contains_key("unsubscribed"), "{record:?}");
 
-    run(
-        server,
-        &format!("customer erase email={email} --reason asked -y"),
-    )
-    .await?;
+    run(server, &format!("customer erase email={email} --reason asked -y")).await?;
     // Nodes clear the hook's recent deliveries shortly after the erasure. The vendor's notifications below must not store the
     // address again.
     let is_cleared = async || {
         let shown = run(server, "hook show shopify_events").await?;
         Ok((!shown.contains(&email)).then_some(()))
     };
-    until(
-        "the deliveries are cleared",
-        Duration::from_secs(30),
-        is_cleared,
-    )
-    .await?;
+    until("the deliveries are cleared", Duration::from_secs(30), is_cleared).await?;
     let deletion = json!({ "customer": { "id": id, "email": email } });
-    for (topic, body) in [
-        ("customers/update", opt_out),
-        ("customers/redact", deletion),
-    ] {
+    for (topic, body) in [("customers/update", opt_out), ("customers/redact", deletion)] {
         send(topic, &body).await?;
         let record = client.customer(&key, Read::default()).await;
         ensure!(record.is_err(), "{topic}: {record:?}");
     }
     ensure!(covered(&client, &email, &phone).await? == [Covers::Email]);
-    ensure!(
-        !run(server, "hook show shopify_events")
-            .await?
-            .contains(&email)
-    );
+    ensure!(!run(server, "hook show shopify_events").await?.contains(&email));
     Ok(())
 }
 
@@ -218,13 +177,8 @@ async fn a_records_address_is_not_an_identifier(client: &Client) -> Result<()> {
             ..Default::default()
         };
         let events = client.preview_hook(sample).await?;
-        let identifiers = events
-            .iter()
-            .flat_map(|e| &e.signal)
-            .flat_map(|s| &s.identifiers);
-        let found: Vec<_> = identifiers
-            .map(|i| format!("{}={}", i.name, i.value))
-            .collect();
+        let identifiers = events.iter().flat_map(|e| &e.signal).flat_map(|s| &s.identifiers);
+        let found: Vec<_> = identifiers.map(|i| format!("{}={}", i.name, i.value)).collect();
         ensure!(row[1] == found.join(" "), "{name}: {events:?}");
     }
     Ok(())
@@ -233,10 +187,7 @@ async fn a_records_address_is_not_an_identifier(client: &Client) -> Result<()> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn presets_list_their_vendors_opt_outs_with_and_without_linking() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
-    let (client, vendors) = (
-        server.client()?,
-        Vendors::connect(&server, "default").await?,
-    );
+    let (client, vendors) = (server.client()?, Vendors::connect(&server, "default").await?);
     a_records_address_is_not_an_identifier(&client).await?;
     every_opt_out_is_listed(&client, &vendors).await?;
     nothing_else_is_listed(&client, &vendors).await?;
@@ -247,12 +198,7 @@ async fn presets_list_their_vendors_opt_outs_with_and_without_linking() -> Resul
     let person = (id, email.as_str(), phone.as_str());
     let flags = "app --type app.joined --customer email=/email --customer hubspot_id=/id --attribute plan=/plan";
     let app = put_hook(&server.commands(), flags).await?;
-    post(
-        &app,
-        &[],
-        &json!({ "email": email, "id": id, "plan": "gold" }),
-    )
-    .await?;
+    post(&app, &[], &json!({ "email": email, "id": id, "plan": "gold" })).await?;
     let opt_out = json!([{ "propertyName": "hs_email_optout", "propertyValue": "true" }]);
     vendors.send("hubspot", &opt_out, person).await?;
     ensure!(covered(&client, &email, &phone).await? == [Covers::Email]);
@@ -263,24 +209,13 @@ async fn presets_list_their_vendors_opt_outs_with_and_without_linking() -> Resul
         let consent = json!({ "state": "unsubscribed", "consent_updated_at": time });
         let body = json!({ "id": id, "email": email, "email_marketing_consent": consent });
         vendors
-            .send(
-                "shopify",
-                &json!({ "topic": "customers/update", "body": body }),
-                person,
-            )
+            .send("shopify", &json!({ "topic": "customers/update", "body": body }), person)
             .await?
             .with_status(200)?;
-        ensure!(
-            is_unsubscribed(&client, "email", &email).await? == holds,
-            "{time}"
-        );
+        ensure!(is_unsubscribed(&client, "email", &email).await? == holds, "{time}");
     }
 
-    run(
-        &server,
-        "identity put shopify_id email hubspot_id zoho_crm_id phone",
-    )
-    .await?;
+    run(&server, "identity put shopify_id email hubspot_id zoho_crm_id phone").await?;
     every_opt_out_is_listed(&client, &vendors).await?;
     only_newer_consent_lifts_an_opt_out(&server, &vendors).await?;
     nothing_else_is_listed(&client, &vendors).await?;
@@ -296,10 +231,7 @@ async fn no_limit_or_invalid_field_drops_an_opt_out() -> Result<()> {
     let (id, email, phone) = new_person();
     for (text, status) in [("Hello", 200), ("Hello", 429), ("STOP", 200)] {
         let reply = json!({ "SmsStatus": "received", "From": phone, "Body": text });
-        vendors
-            .send("twilio", &reply, (id, &email, &phone))
-            .await?
-            .with_status(status)?;
+        vendors.send("twilio", &reply, (id, &email, &phone)).await?.with_status(status)?;
     }
     ensure!(covered(&client, &email, &phone).await? == [Covers::Phone]);
 
@@ -316,13 +248,8 @@ async fn no_limit_or_invalid_field_drops_an_opt_out() -> Result<()> {
     ] {
         let (_, email, phone) = new_person();
         (event["to"], event["why"]) = (json!(email), json!("unsubscribed"));
-        post(&url, &[], &json!([7, { "why": "unknown" }, event]))
-            .await?
-            .with_status(200)?;
-        ensure!(
-            covered(&client, &email, &phone).await? == [Covers::Email],
-            "{event}"
-        );
+        post(&url, &[], &json!([7, { "why": "unknown" }, event])).await?.with_status(200)?;
+        ensure!(covered(&client, &email, &phone).await? == [Covers::Email], "{event}");
     }
     let flags = "crm --type crm.edited --customer id=/id --id-at /id --time-at /at --attribute unsubscribed=/out";
     let url = put_hook(&commands, flags).await?;
@@ -333,27 +260,18 @@ async fn no_limit_or_invalid_field_drops_an_opt_out() -> Result<()> {
     ] {
         let response = post(&url, &[], &json!({ "id": id, "at": at, "out": out })).await?;
         ensure!(response.json()["outcome"] == outcome, "{response:?}");
-        ensure!(
-            is_unsubscribed(&client, "id", id).await? == (out == "yes"),
-            "{outcome}"
-        );
+        ensure!(is_unsubscribed(&client, "id", id).await? == (out == "yes"), "{outcome}");
     }
 
     let url = format!("http://{}/v1/import", server.http_address());
-    let (out, routine) = (
-        json!({ "unsubscribed": true }),
-        json!({ "type": "page", "userId": "other" }),
-    );
+    let (out, routine) =
+        (json!({ "unsubscribed": true }), json!({ "type": "page", "userId": "other" }));
     let opt_out = async |key: &str, mut call: Value, status: u16| -> Result<()> {
         let user = new_id().to_string();
         call["userId"] = json!(user);
-        post(
-            &url,
-            &[],
-            &json!({ "writeKey": key, "batch": [routine, call] }),
-        )
-        .await?
-        .with_status(status)?;
+        post(&url, &[], &json!({ "writeKey": key, "batch": [routine, call] }))
+            .await?
+            .with_status(status)?;
         ensure!(is_unsubscribed(&client, "user_id", &user).await?, "{call}");
         Ok(())
     };
@@ -371,21 +289,13 @@ async fn no_limit_or_invalid_field_drops_an_opt_out() -> Result<()> {
     opt_out(&slow, identify.clone(), 200).await?;
     opt_out(&slow, identify.clone(), 429).await?;
     run(&server, "workspace quota default --signals-per-second 1").await?;
-    post(
-        &url,
-        &[],
-        &json!({ "writeKey": key, "batch": vec![&routine; 300] }),
-    )
-    .await?;
+    post(&url, &[], &json!({ "writeKey": key, "batch": vec![&routine; 300] })).await?;
     opt_out(&key, identify, 429).await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_opt_out_by_id_finds_an_evicted_customer_among_similar_ids() -> Result<()> {
-    let setup = Setup {
-        shards: 1,
-        ..Setup::default()
-    };
+    let setup = Setup { shards: 1, ..Setup::default() };
     let server = Server::start(setup.env("SOJOURN_LIMITS__DEDUP_SECONDS", "1")).await?;
     let client = &server.client()?;
     let join = async |email: String, id: String| {
@@ -418,22 +328,13 @@ async fn an_opt_out_by_id_finds_an_evicted_customer_among_similar_ids() -> Resul
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn twilios_refusal_of_an_unsubscribed_number_lists_it() -> Result<()> {
     let api = MockApi::start(|request| {
-        let code = if request.body.contains("15005550101") {
-            21610
-        } else {
-            21408
-        };
+        let code = if request.body.contains("15005550101") { 21610 } else { 21408 };
         (400, json!({ "code": code, "message": "Refused" }))
     })
     .await?;
     let bench = Bench::start().await?;
     let flags = "--only outgoing --set account_sid=AC1 --set from=+15005559999 --credential password=password";
-    bench
-        .run(
-            0,
-            &format!("integration add twilio --url {} {flags}", api.url),
-        )
-        .await?;
+    bench.run(0, &format!("integration add twilio --url {} {flags}", api.url)).await?;
     let sms = "webhook: { to: twilio, operation: send_sms, body: { to: '{{ customer.id }}', text: Hello }, await: it }";
     for (journey, requests) in [("first", 2), ("second", 3)] {
         bench.journey(journey, sms, "true").await?;
@@ -441,28 +342,19 @@ async fn twilios_refusal_of_an_unsubscribed_number_lists_it() -> Result<()> {
         bench.call(journey, "+15005550102").await?;
         ensure!(api.requests("").len() == requests, "{journey}");
     }
-    says(
-        &bench.timeline("+15005550101").await?,
-        "suppression list (unsubscribed)",
-    )
+    says(&bench.timeline("+15005550101").await?, "suppression list (unsubscribed)")
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_integration_from_level_8_honours_opt_outs_and_asks_for_an_update() -> Result<()> {
     let server = start_on_kept("586e3ea5").await?;
-    let (client, vendors) = (
-        server.client()?,
-        Vendors::connect(&server, "default").await?,
-    );
+    let (client, vendors) = (server.client()?, Vendors::connect(&server, "default").await?);
     let stored = run(&server, "hook show shopify_events --document").await?;
     ensure!(!stored.contains("suppress:"), "{stored}");
     every_opt_out_is_listed(&client, &vendors).await?;
     let file = workspace().join("formats/presets/shopify/hook.yaml");
     let flags = format!("own --secret-env SECRET --file {}", file.display());
-    says(
-        &format!("{:?}", put_hook(&server.commands(), &flags).await),
-        "feature level 9",
-    )?;
+    says(&format!("{:?}", put_hook(&server.commands(), &flags).await), "feature level 9")?;
 
     run(&server, "cluster upgrade --finish").await?;
     let update = "integration add shopify_events";

@@ -89,19 +89,11 @@ impl Way {
                 let mail = shop.relay.got().into_iter().find(|mail| mail.to == email);
                 let link = mail.context("no email")?.header("List-Unsubscribe");
                 let url = link.trim_matches(['<', '>']);
-                ensure!(
-                    http::post(url, &[], "List-Unsubscribe=One-Click")
-                        .await?
-                        .status
-                        == 200
-                );
+                ensure!(http::post(url, &[], "List-Unsubscribe=One-Click").await?.status == 200);
                 return Ok(());
             }
             Way::Signal => {
-                return shop
-                    .tell("email.unsubscribed", &name, json!({}))
-                    .await
-                    .map(drop);
+                return shop.tell("email.unsubscribed", &name, json!({})).await.map(drop);
             }
             Way::Attribute => {
                 return shop
@@ -125,10 +117,8 @@ impl Way {
                 format!("signal import {file} {import} --time at --history")
             }
             Way::EmailFile => {
-                let file = file(format!(
-                    "Email,Accepts Email Marketing\n{},no\n",
-                    email.to_uppercase()
-                ))?;
+                let file =
+                    file(format!("Email,Accepts Email Marketing\n{},no\n", email.to_uppercase()))?;
                 format!("suppression import {file}")
             }
             Way::PhoneFile => {
@@ -157,9 +147,7 @@ impl Later {
             }
             Later::Unlink => drop(client.unlink(&person.mailbox(), &command).await?),
             Later::Erasure => {
-                client
-                    .erase_customer(&person.id(), &command, EraseOptions::default())
-                    .await?;
+                client.erase_customer(&person.id(), &command, EraseOptions::default()).await?;
             }
         }
         Ok(())
@@ -183,20 +171,12 @@ async fn for_each<'a, T>(
 async fn wrong_cells(outlets: &Outlets, cells: &[Cell<'_>], when: &str) -> Result<Vec<String>> {
     let found = for_each(cells, async |(person, way, later)| {
         if matches!(later, Later::Erasure | Later::Retention) {
-            let record = outlets
-                .shop
-                .client
-                .customer(&person.id(), Read::default())
-                .await;
+            let record = outlets.shop.client.customer(&person.id(), Read::default()).await;
             ensure!(record.is_err_and(|e| e.is_not_found()), "not erased");
             // This push has no address, so only a full opt-out stops it.
-            let is_wanted = !["push", EMAILS[0]]
-                .iter()
-                .all(|channel| way.closes().contains(channel));
-            ensure!(
-                outlets.push(person).await? == is_wanted,
-                "push by ID, {when}"
-            );
+            let is_wanted =
+                !["push", EMAILS[0]].iter().all(|channel| way.closes().contains(channel));
+            ensure!(outlets.push(person).await? == is_wanted, "push by ID, {when}");
         }
         let arrived = outlets.contact(person, when).await?;
         let open: BTreeSet<_> = channels().filter(|c| !way.closes().contains(c)).collect();
@@ -204,10 +184,7 @@ async fn wrong_cells(outlets: &Outlets, cells: &[Cell<'_>], when: &str) -> Resul
         let missing = &open - &arrived;
         let is_wrong = !unwanted.is_empty() || !missing.is_empty();
         Ok(is_wrong.then(|| {
-            format!(
-                "{}, {later:?}, {when}: unwanted {unwanted:?}, missing {missing:?}",
-                way.name()
-            )
+            format!("{}, {later:?}, {when}: unwanted {unwanted:?}, missing {missing:?}", way.name())
         }))
     });
     Ok(found.await?.into_iter().flatten().collect())
@@ -229,26 +206,17 @@ async fn no_opt_out_is_lost_on_any_channel_after_any_later_event() -> Result<()>
         Way::BlockPhone,
     ];
     ways.extend(vendors::table()?.into_iter().map(Way::Vendor));
-    let events = [
-        Later::Nothing,
-        Later::Merge,
-        Later::Unlink,
-        Later::Reimport,
-        Later::Erasure,
-    ];
+    let events = [Later::Nothing, Later::Merge, Later::Unlink, Later::Reimport, Later::Erasure];
     let pairs = ways.iter().flat_map(|way| events.map(|later| (way, later)));
-    let cells: Vec<Cell<'_>> = (pairs.enumerate())
-        .map(|(n, (way, later))| (Person(n), way, later))
-        .collect();
+    let cells: Vec<Cell<'_>> =
+        (pairs.enumerate()).map(|(n, (way, later))| (Person(n), way, later)).collect();
 
     let mut outlets = Outlets::open().await?;
     let vendors = Vendors::connect(&outlets.shop.server, "default").await?;
     let client = &outlets.shop.client;
     publish(client, OFFER).await?;
-    for_each(&cells, async |(person, ..)| {
-        send(client, person.signal("shop.joined")?).await
-    })
-    .await?;
+    for_each(&cells, async |(person, ..)| send(client, person.signal("shop.joined")?).await)
+        .await?;
     let folder = tempfile::tempdir()?;
     let backups = folder.path().display().to_string();
     outlets.run(&format!("backup now --to {backups}")).await?;
@@ -265,23 +233,15 @@ async fn no_opt_out_is_lost_on_any_channel_after_any_later_event() -> Result<()>
     }
     let stale = outlets.file("stale.csv", &stale)?;
     let mapping = "--customer id=id --type-const crm.listed --attributes email,unsubscribed";
-    outlets
-        .run(&format!("signal import {stale} {mapping} --no-resume"))
-        .await?;
+    outlets.run(&format!("signal import {stale} {mapping} --no-resume")).await?;
     outlets.run(&format!("suppression import {stale}")).await?;
     let mut wrong = wrong_cells(&outlets, &cells, "live").await?;
 
     // The only backup is older than every opt-out and every later event.
-    until(
-        "the consent log is complete",
-        Duration::from_secs(60),
-        async || {
-            let (_, metrics) = outlets.shop.server.http("/metrics").await?;
-            Ok(metrics
-                .contains("sojourn_consent_log_behind 0")
-                .then_some(()))
-        },
-    )
+    until("the consent log is complete", Duration::from_secs(60), async || {
+        let (_, metrics) = outlets.shop.server.http("/metrics").await?;
+        Ok(metrics.contains("sojourn_consent_log_behind 0").then_some(()))
+    })
     .await?;
     outlets.restore(&backups).await?;
     wrong.extend(wrong_cells(&outlets, &cells, "restored").await?);

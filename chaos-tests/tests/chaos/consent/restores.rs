@@ -14,25 +14,16 @@ const OUT: &str = "email.unsubscribed";
 const IN: &str = "email.subscribed";
 
 fn setup() -> Setup {
-    Setup {
-        shards: 2,
-        ..Setup::default()
-    }
+    Setup { shards: 2, ..Setup::default() }
 }
 
 /// Runs a command whose arguments have no spaces.
 async fn run(server: &Server, line: &str) -> Result<String> {
-    server
-        .commands()
-        .ends(0, &Vec::from_iter(line.split(' ')))
-        .await
+    server.commands().ends(0, &Vec::from_iter(line.split(' '))).await
 }
 
 pub async fn backup(server: &Server, place: &str) -> Result<String> {
-    let made = server
-        .commands()
-        .json(&["backup", "now", "--to", place])
-        .await?;
+    let made = server.commands().json(&["backup", "now", "--to", place]).await?;
     Ok(made["id"].as_str().context("an ID")?.to_owned())
 }
 
@@ -40,9 +31,7 @@ pub async fn backup(server: &Server, place: &str) -> Result<String> {
 pub async fn logged(server: &Server) -> Result<()> {
     until("the consent log is up to date", WHOLE, async || {
         let (_, metrics) = server.http("/metrics").await?;
-        Ok(metrics
-            .contains("\nsojourn_consent_log_behind 0")
-            .then_some(()))
+        Ok(metrics.contains("\nsojourn_consent_log_behind 0").then_some(()))
     })
     .await
 }
@@ -52,22 +41,13 @@ pub async fn restore(place: &str, id: &str, setup: Setup) -> Result<(Shop, [Stri
     let relay = MailRelay::listen(0).await?;
     let mut server = Server::new(with_relay(setup, &relay.url()))?;
     let data = server.data().display().to_string();
-    let restored = server
-        .commands()
-        .ends(0, &["restore", place, "--at", id, "--data", &data])
-        .await?;
+    let restored =
+        server.commands().ends(0, &["restore", place, "--at", id, "--data", &data]).await?;
     server.launch()?;
     server.listening().await?;
     let begun = run(&server, "cluster begin-restored").await?;
     let client = server.client()?;
-    Ok((
-        Shop {
-            server,
-            relay,
-            client,
-        },
-        [restored, begun],
-    ))
+    Ok((Shop { server, relay, client }, [restored, begun]))
 }
 
 async fn expect_mail(shop: &Shop, arrives: bool, names: &str) -> Result<()> {
@@ -89,14 +69,7 @@ async fn later_changes_survive_restores_and_a_rehearsal_lifts_nothing() -> Resul
     let place = shop.server.scratch().join("backups").display().to_string();
     publish(&shop.client, OFFER).await?;
     run(&shop.server, "identity put id visitor").await?;
-    for who in [
-        "signal",
-        "attribute",
-        "listed",
-        "erased",
-        "returned",
-        "merged",
-    ] {
+    for who in ["signal", "attribute", "listed", "erased", "returned", "merged"] {
         shop.start("crm.synced", who).await?;
     }
     let link = |who| format!("signal send web.login --customer id={who} --customer visitor={who}");
@@ -113,8 +86,7 @@ async fn later_changes_survive_restores_and_a_rehearsal_lifts_nothing() -> Resul
     for who in ["signal", "newcomer", "dormant", "erased", "regretted"] {
         shop.tell(OUT, who, json!({})).await?;
     }
-    shop.tell("crm.synced", "attribute", json!({ "unsubscribed": "yes" }))
-        .await?;
+    shop.tell("crm.synced", "attribute", json!({ "unsubscribed": "yes" })).await?;
     shop.tell(IN, "returned", json!({})).await?;
     for line in [
         "customer unsubscribe visitor=unmerged",
@@ -132,11 +104,7 @@ async fn later_changes_survive_restores_and_a_rehearsal_lifts_nothing() -> Resul
     run(&shop.server, "customer erase id=erased --reason test").await?;
     until("the erasure is beside the backup", WHOLE, async || {
         let receipts = std::fs::read_dir(Path::new(&place).join("erasures"));
-        let mut names = receipts
-            .into_iter()
-            .flatten()
-            .flatten()
-            .map(|file| file.file_name());
+        let mut names = receipts.into_iter().flatten().flatten().map(|file| file.file_name());
         Ok(names.find(|name| !name.to_string_lossy().contains('#')))
     })
     .await?;
@@ -147,9 +115,8 @@ async fn later_changes_survive_restores_and_a_rehearsal_lifts_nothing() -> Resul
         ensure!(!text.contains("erased") && !text.contains("example.org"));
     }
 
-    let scheduled = setup()
-        .env("SOJOURN_BACKUP__TO", &place)
-        .env("SOJOURN_BACKUP__EVERY_SECONDS", "0");
+    let scheduled =
+        setup().env("SOJOURN_BACKUP__TO", &place).env("SOJOURN_BACKUP__EVERY_SECONDS", "0");
     let (mut drill, said) = restore(&place, &first, scheduled).await?;
     for text in said {
         says(&text, "opt-outs and suppressions are complete up to")?;
@@ -159,23 +126,13 @@ async fn later_changes_survive_restores_and_a_rehearsal_lifts_nothing() -> Resul
     std::fs::remove_dir_all(drill.server.data().join("checkpoints"))?;
     drill.server.again().await?;
     drill.client = drill.server.client()?;
-    for (who, is_shown) in [
-        ("stranger@example.org", true),
-        ("erased@example.org", false),
-    ] {
+    for (who, is_shown) in [("stranger@example.org", true), ("erased@example.org", false)] {
         let found = run(&drill.server, &format!("suppression list {who}")).await?;
         ensure!(found.contains(who) == is_shown, "{found}");
     }
     let list = run(&drill.server, "suppression list").await?;
-    ensure!(
-        list.contains("listed@") && !list.contains("erased@"),
-        "{list}"
-    );
-    drill
-        .server
-        .commands()
-        .ends(1, &["customer", "show", "id=erased"])
-        .await?;
+    ensure!(list.contains("listed@") && !list.contains("erased@"), "{list}");
+    drill.server.commands().ends(1, &["customer", "show", "id=erased"]).await?;
     for signal in resent {
         send(&drill.client, signal).await?;
     }
@@ -209,11 +166,7 @@ async fn the_log_catches_up_after_an_outage_and_its_damage_is_reported() -> Resu
     let place = shop.server.scratch().join("backups").display().to_string();
     let away = shop.server.scratch().join("away");
     publish(&shop.client, OFFER).await?;
-    run(
-        &shop.server,
-        "suppression add kept@example.org removed@example.org",
-    )
-    .await?;
+    run(&shop.server, "suppression add kept@example.org removed@example.org").await?;
     let id = backup(&shop.server, &place).await?;
     shop.tell(OUT, "before", json!({})).await?;
     logged(&shop.server).await?;
@@ -262,14 +215,7 @@ async fn the_log_catches_up_after_an_outage_and_its_damage_is_reported() -> Resu
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_other_nodes_log_what_a_lost_owner_could_not() -> Result<()> {
-    let mut cluster = Cluster::start(
-        3,
-        Setup {
-            shards: 1,
-            ..Setup::default()
-        },
-    )
-    .await?;
+    let mut cluster = Cluster::start(3, Setup { shards: 1, ..Setup::default() }).await?;
     let (folder, client) = (tempfile::tempdir()?, cluster.client()?);
     let (place, away) = (folder.path().join("backups"), folder.path().join("away"));
     let place = place.display().to_string();
@@ -326,10 +272,7 @@ async fn the_log_is_kept_as_long_as_the_backups_and_only_a_flag_shortens_that() 
     server.commands().ends(0, &shorten).await?;
     ensure!(!manifest(OLD).exists() && !file.exists());
     logged(&server).await?;
-    let checked = server
-        .commands()
-        .json(&["backup", "check", "--from", &place])
-        .await?;
+    let checked = server.commands().json(&["backup", "check", "--from", &place]).await?;
     ensure!(checked["consent_gaps"] == json!([]), "{checked}");
     Ok(())
 }

@@ -14,10 +14,7 @@ const PUBLIC_URL: &str = "http://sojourn.test";
 const CONFIRM: &str = "action=confirm";
 
 async fn run(shop: &Shop, code: i32, line: &str) -> Result<String> {
-    shop.server
-        .commands()
-        .ends(code, &Vec::from_iter(line.split(' ')))
-        .await
+    shop.server.commands().ends(code, &Vec::from_iter(line.split(' '))).await
 }
 
 /// Starts a server with the example, and returns the form's URL.
@@ -33,42 +30,26 @@ async fn open() -> Result<(Shop, String)> {
 async fn browse(shop: &Shop, method: &str, url: &str, body: &str) -> Result<Response> {
     let path = url.strip_prefix(PUBLIC_URL).context("not a public URL")?;
     let url = format!("http://{}{path}", shop.server.http_address());
-    let headers = [
-        FORM,
-        ("origin", "https://example.org"),
-        ("sec-fetch-site", "cross-site"),
-    ];
+    let headers = [FORM, ("origin", "https://example.org"), ("sec-fetch-site", "cross-site")];
     request(method, &url, &headers, body.as_bytes()).await
 }
 
 /// Submits the form, and returns the link in the email.
 async fn sign_up(shop: &Shop, url: &str, address: &str) -> Result<String> {
-    let sent = browse(shop, "POST", url, &format!("email={address}"))
-        .await?
-        .with_status(303)?;
+    let sent = browse(shop, "POST", url, &format!("email={address}")).await?.with_status(303)?;
     says(&sent.head, "location: https://example.org/check-your-inbox")?;
     eventually("the email", || !shop.subjects(address).is_empty()).await?;
-    let mail = shop
-        .relay
-        .got()
-        .into_iter()
-        .find(|mail| mail.to == address)
-        .context("no email")?;
+    let mail = shop.relay.got().into_iter().find(|mail| mail.to == address).context("no email")?;
     let text = mail.part("text/plain");
-    let link = text
-        .split(['(', ')'])
-        .find(|part| part.ends_with("/subscribe/newsletter"));
+    let link = text.split(['(', ')']).find(|part| part.ends_with("/subscribe/newsletter"));
     let link = link.context(text.clone())?;
     says(&mail.part("text/html"), link)?;
     Ok(link.to_owned())
 }
 
 async fn is_subscribed(shop: &Shop, address: &str) -> Result<bool> {
-    let topics = shop
-        .server
-        .commands()
-        .json(&["customer", "topics", &format!("email={address}")])
-        .await?;
+    let topics =
+        shop.server.commands().json(&["customer", "topics", &format!("email={address}")]).await?;
     Ok(topics.to_string().contains(r#""subscribed":true"#))
 }
 
@@ -77,23 +58,14 @@ async fn only_the_button_behind_the_emailed_link_subscribes() -> Result<()> {
     let (shop, url) = &open().await?;
     let [ann, bo, cy] = ["ann@example.org", "bo@example.org", "cy@example.org"];
     let link = &sign_up(shop, url, ann).await?;
-    for (method, body) in [
-        ("GET", CONFIRM),
-        ("POST", ""),
-        ("POST", "List-Unsubscribe=One-Click"),
-    ] {
+    for (method, body) in [("GET", CONFIRM), ("POST", ""), ("POST", "List-Unsubscribe=One-Click")] {
         let page = browse(shop, method, &format!("{link}?{CONFIRM}"), body).await?;
         says(&page.body, "Subscribe to “Newsletter”?")?;
     }
     ensure!(!is_subscribed(shop, ann).await?);
-    browse(shop, "POST", link, CONFIRM)
-        .await?
-        .with_status(200)?;
+    browse(shop, "POST", link, CONFIRM).await?.with_status(200)?;
     ensure!(is_subscribed(shop, ann).await?);
-    let both = [
-        "Please confirm your subscription",
-        "Welcome to our newsletter",
-    ];
+    let both = ["Please confirm your subscription", "Welcome to our newsletter"];
     eventually("the welcome", || shop.subjects(ann) == both).await?;
 
     // Neither the form nor the link lifts a full opt-out.
@@ -101,27 +73,14 @@ async fn only_the_button_behind_the_emailed_link_subscribes() -> Result<()> {
     run(shop, 0, "customer unsubscribe email=bo@example.org").await?;
     let again = "email=bo@example.org&unsubscribed=false";
     browse(shop, "POST", url, again).await?.with_status(303)?;
-    browse(shop, "POST", link, CONFIRM)
-        .await?
-        .with_status(409)?;
+    browse(shop, "POST", link, CONFIRM).await?.with_status(409)?;
     let key = Identifier::new("email", bo);
-    until_execution(&shop.client, &key, "signup", "has settled", |e| {
-        e.owed.is_empty()
-    })
-    .await?;
+    until_execution(&shop.client, &key, "signup", "has settled", |e| e.owed.is_empty()).await?;
     ensure!(shop.subjects(bo).len() == 1 && !is_subscribed(shop, bo).await?);
 
     let link = &sign_up(shop, url, cy).await?;
-    run(
-        shop,
-        0,
-        "customer erase email=cy@example.org --reason asked --yes",
-    )
-    .await?;
-    browse(shop, "POST", link, CONFIRM)
-        .await?
-        .with_status(409)
-        .map(drop)
+    run(shop, 0, "customer erase email=cy@example.org --reason asked --yes").await?;
+    browse(shop, "POST", link, CONFIRM).await?.with_status(409).map(drop)
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -134,29 +93,19 @@ async fn a_form_takes_only_its_fields_within_its_limits() -> Result<()> {
         ("page=home", 400),
         ("email=a@example.org,b@example.org", 400),
         ("email=a@example.org&page[x]=1", 400),
-        (
-            "email=Ann@example.org&page=home&crm_id=7&type=email.subscribed",
-            303,
-        ),
+        ("email=Ann@example.org&page=home&crm_id=7&type=email.subscribed", 303),
         ("email=ann%2B1@example.org&page=home", 303),
         ("email=a.nn@example.org", 429),
         ("email=bo@example.org&page=home", 303),
         ("email=cy@example.org", 429),
     ] {
-        browse(shop, "POST", url, body)
-            .await?
-            .with_status(status)
-            .context(body)?;
+        browse(shop, "POST", url, body).await?.with_status(status).context(body)?;
     }
     let signals = received(&shop.client, "signup").await?;
     let expected =
         ["ann+1", "ann", "bo"].map(|name| format!("newsletter.requested email={name}@example.org"));
     ensure!(described(&signals) == expected, "{signals:?}");
-    ensure!(
-        signals
-            .iter()
-            .all(|s| s.attributes.is_empty() && s.data == r#"{"page":"home"}"#)
-    );
+    ensure!(signals.iter().all(|s| s.attributes.is_empty() && s.data == r#"{"page":"home"}"#));
 
     // The form's token is public, so it must never work as an ordinary hook token.
     let as_hook = format!(
@@ -164,20 +113,11 @@ async fn a_form_takes_only_its_fields_within_its_limits() -> Result<()> {
         shop.server.http_address(),
         url.rsplit('/').next().unwrap_or_default()
     );
-    request("POST", &as_hook, &[], b"{}")
-        .await?
-        .with_status(404)?;
-    let as_webhook = run(
-        shop,
-        1,
-        "hook put signup --type newsletter.requested --customer email=/email",
-    )
-    .await?;
+    request("POST", &as_hook, &[], b"{}").await?.with_status(404)?;
+    let as_webhook =
+        run(shop, 1, "hook put signup --type newsletter.requested --customer email=/email").await?;
     says(&as_webhook, "is a public form")?;
-    says(
-        &run(shop, 1, &format!("hook put {form} --type email.subscribed")).await?,
-        "not allowed",
-    )
+    says(&run(shop, 1, &format!("hook put {form} --type email.subscribed")).await?, "not allowed")
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -191,31 +131,16 @@ async fn a_broadcast_skips_unconfirmed_addresses_also_after_an_erasure_and_a_res
         |kind: &str, address: &str| signal(kind, &Identifier::new("email", address), address);
     let profile = serde_json::json!({ "plan": "pro" });
     for address in [earlier, erased] {
-        send(
-            &shop.client,
-            event("crm.synced", address).attributes(&profile)?,
-        )
-        .await?;
+        send(&shop.client, event("crm.synced", address).attributes(&profile)?).await?;
     }
-    run(
-        shop,
-        0,
-        &format!("customer erase email={erased} --reason asked --yes"),
-    )
-    .await?;
+    run(shop, 0, &format!("customer erase email={erased} --reason asked --yes")).await?;
     let link = sign_up(shop, url, confirmed).await?;
-    browse(shop, "POST", &link, CONFIRM)
-        .await?
-        .with_status(200)?;
+    browse(shop, "POST", &link, CONFIRM).await?.with_status(200)?;
     eventually("the welcome", || shop.subjects(confirmed).len() == 2).await?;
     for address in [earlier, later, stranger, erased] {
         sign_up(shop, url, address).await?;
     }
-    send(
-        &shop.client,
-        event("crm.synced", later).attributes(&profile)?,
-    )
-    .await?;
+    send(&shop.client, event("crm.synced", later).attributes(&profile)?).await?;
     send(&shop.client, event("sendgrid.delivered", stranger)).await?;
 
     let place = shop.server.scratch().join("backups").display().to_string();
@@ -224,20 +149,12 @@ async fn a_broadcast_skips_unconfirmed_addresses_also_after_an_erasure_and_a_res
     let (restored, _) = restore(&place, &id, setup).await?;
     let line = "broadcast send news --everyone --template signup_welcome";
     for shop in [shop, &restored] {
-        let review = shop
-            .server
-            .commands()
-            .json(&Vec::from_iter(line.split(' ')))
-            .await?;
+        let review = shop.server.commands().json(&Vec::from_iter(line.split(' '))).await?;
         ensure!(review["members"] == 5 && review["reached"] == 3, "{review}");
         ensure!(review["excluded"][0]["code"] == "unconfirmed", "{review}");
     }
     run(shop, 0, &format!("{line} --at-most 5 --wait")).await?;
-    let counts = || {
-        addresses
-            .each_ref()
-            .map(|address| shop.subjects(address).len())
-    };
+    let counts = || addresses.each_ref().map(|address| shop.subjects(address).len());
     eventually("the broadcast", || counts() == [3, 2, 2, 1, 1]).await?;
     sign_up(&restored, url, "new@example.org").await.map(drop)
 }
@@ -260,11 +177,7 @@ async fn an_audience_journey_skips_only_the_customers_that_a_form_created() -> R
     run(shop, 0, "workspace update default --record-everything true").await?;
     let [known, stranger] = ["known@example.org", "stranger@example.org"];
     // Create a customer who has a key but no attributes.
-    send(
-        &shop.client,
-        signal("shop.paid", &Identifier::new("email", known), "1"),
-    )
-    .await?;
+    send(&shop.client, signal("shop.paid", &Identifier::new("email", known), "1")).await?;
     let audience = "audience: curious\nwhen: happened(\"newsletter.requested\")\nsettle: 0s\n";
     let saved = shop.client.put_audience(audience, None, "ann").await?;
     ensure!(saved.audience.is_some(), "{saved:?}");
@@ -274,22 +187,14 @@ async fn an_audience_journey_skips_only_the_customers_that_a_form_created() -> R
 
     let all = ["Offer", "Please confirm your subscription", "Terms"];
     for (address, expected) in [(known, &all[..]), (stranger, &all[1..])] {
-        browse(shop, "POST", url, &format!("email={address}"))
-            .await?
-            .with_status(303)?;
-        eventually("the emails", || {
-            shop.subjects(address).len() >= expected.len()
-        })
-        .await?;
+        browse(shop, "POST", url, &format!("email={address}")).await?.with_status(303)?;
+        eventually("the emails", || shop.subjects(address).len() >= expected.len()).await?;
         all_settled(&shop.client).await?;
         let mut subjects = shop.subjects(address);
         subjects.sort();
         ensure!(subjects == expected, "{address}: {subjects:?}");
     }
-    says(
-        &run(shop, 0, "customer show email=stranger@example.org").await?,
-        "sign-up not confirmed",
-    )
+    says(&run(shop, 0, "customer show email=stranger@example.org").await?, "sign-up not confirmed")
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -297,9 +202,7 @@ async fn a_sign_up_journey_can_still_ask_after_a_pause_and_a_migration() -> Resu
     let (shop, url) = &open().await?;
     let ann = "ann@example.org";
     run(shop, 0, "journey deactivate signup --mode pause").await?;
-    browse(shop, "POST", url, &format!("email={ann}"))
-        .await?
-        .with_status(303)?;
+    browse(shop, "POST", url, &format!("email={ann}")).await?.with_status(303)?;
     run(shop, 0, "journey activate signup").await?;
     eventually("the first link", || shop.subjects(ann).len() == 1).await?;
 
@@ -307,8 +210,6 @@ async fn a_sign_up_journey_can_still_ask_after_a_pause_and_a_migration() -> Resu
     publish(&shop.client, &text.replace("30d", "20d")).await?;
     let migrate = "execution migrate --journey signup --from 1 --to 2 --reason test";
     run(shop, 0, &format!("{migrate} --customer email={ann}")).await?;
-    browse(shop, "POST", url, &format!("email={ann}&page=blog"))
-        .await?
-        .with_status(303)?;
+    browse(shop, "POST", url, &format!("email={ann}&page=blog")).await?.with_status(303)?;
     eventually("the second link", || shop.subjects(ann).len() == 2).await
 }

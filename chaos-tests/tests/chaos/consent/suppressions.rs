@@ -20,10 +20,7 @@ async fn open() -> Result<Shop> {
 async fn an_opt_out_survives_spreadsheets_syncs_and_a_full_record() -> Result<()> {
     let shop = open().await?;
     let file = shop.server.scratch().join("contacts.csv");
-    std::fs::write(
-        &file,
-        "id,unsubscribed\na,TRUE\nb, Yes \nc,1\nd,False\ne,\nf,maybe\n",
-    )?;
+    std::fs::write(&file, "id,unsubscribed\na,TRUE\nb, Yes \nc,1\nd,False\ne,\nf,maybe\n")?;
     let file = file.display().to_string();
     let import = [
         "signal",
@@ -38,27 +35,15 @@ async fn an_opt_out_survives_spreadsheets_syncs_and_a_full_record() -> Result<()
         "--no-resume",
     ];
     says(&shop.server.commands().ends(1, &import).await?, "maybe")?;
-    for (who, arrives) in [
-        ("a", false),
-        ("b", false),
-        ("c", false),
-        ("d", true),
-        ("e", true),
-    ] {
-        ensure!(
-            shop.offer(who, &format!("{who}@example.org")).await? == arrives,
-            "{who}"
-        );
+    for (who, arrives) in [("a", false), ("b", false), ("c", false), ("d", true), ("e", true)] {
+        ensure!(shop.offer(who, &format!("{who}@example.org")).await? == arrives, "{who}");
     }
 
     says(
-        &shop
-            .tell("crm.synced", "a", json!({ "unsubscribed": false }))
-            .await?,
+        &shop.tell("crm.synced", "a", json!({ "unsubscribed": false })).await?,
         "email.subscribed",
     )?;
-    shop.tell("crm.synced", "a", json!({ "unsubscribed": null }))
-        .await?;
+    shop.tell("crm.synced", "a", json!({ "unsubscribed": null })).await?;
     ensure!(!shop.offer("a", "a@example.org").await?);
     shop.tell("email.subscribed", "a", json!({})).await?;
     ensure!(shop.offer("a", "a@example.org").await?);
@@ -66,8 +51,7 @@ async fn an_opt_out_survives_spreadsheets_syncs_and_a_full_record() -> Result<()
     let mut full: serde_json::Map<_, _> = (1..64).map(|n| (format!("a{n}"), json!(n))).collect();
     full.insert("email".into(), json!("full@example.org"));
     shop.tell("crm.synced", "full", full.into()).await?;
-    shop.tell("crm.synced", "full", json!({ "Unsubscribed": "true" }))
-        .await?;
+    shop.tell("crm.synced", "full", json!({ "Unsubscribed": "true" })).await?;
     ensure!(!shop.offer("full", "full@example.org").await?);
     Ok(())
 }
@@ -84,22 +68,13 @@ async fn the_unsubscribe_link_works_every_time_and_for_every_order_of_the_addres
         .to_owned();
     for _ in 0..2 {
         let url = format!("http://{}{path}", shop.server.http_address());
-        ensure!(
-            http::post(&url, &[], "List-Unsubscribe=One-Click")
-                .await?
-                .status
-                == 200
-        );
+        ensure!(http::post(&url, &[], "List-Unsubscribe=One-Click").await?.status == 200);
         shop.server.crash().await?;
         shop.client = shop.server.client()?;
-        shop.tell("crm.synced", "order1", json!({ "unsubscribed": false }))
-            .await?;
+        shop.tell("crm.synced", "order1", json!({ "unsubscribed": false })).await?;
         ensure!(!shop.offer("order1", "ann@example.org").await?);
         ensure!(!shop.offer("order2", "Ann Lee <ANN@example.org>").await?);
-        says(
-            &shop.timeline("order2", "offer").await?,
-            "on the suppression list (unsubscribed)",
-        )?;
+        says(&shop.timeline("order2", "offer").await?, "on the suppression list (unsubscribed)")?;
         shop.run(&["customer", "subscribe", "id=order1"]).await?;
         ensure!(shop.offer("order1", "ann@example.org").await?);
         ensure!(shop.offer("order2", "ann@example.org").await?);
@@ -108,13 +83,7 @@ async fn the_unsubscribe_link_works_every_time_and_for_every_order_of_the_addres
     ensure!(!shop.offer("order3", "ann@example.org").await?);
     shop.tell("email.subscribed", "order3", json!({})).await?;
     ensure!(shop.offer("order3", "ann@example.org").await?);
-    ensure!(
-        shop.client
-            .suppressions(ListSuppressionsRequest::default())
-            .await?
-            .total
-            == 0
-    );
+    ensure!(shop.client.suppressions(ListSuppressionsRequest::default()).await?.total == 0);
     Ok(())
 }
 
@@ -130,35 +99,14 @@ async fn the_reported_consent_agrees_with_what_is_sent() -> Result<()> {
     // The opt-out of order2 reaches order1 only through the suppression list.
     for (change, unsubscribed, blocks, text) in [
         ("suppression list", false, 0, "not unsubscribed"),
-        (
-            "customer unsubscribe id=order2",
-            true,
-            0,
-            "unsubscribed since",
-        ),
-        (
-            "customer subscribe id=order1",
-            false,
-            0,
-            "resubscribed since",
-        ),
-        (
-            "suppression add ann@example.org",
-            false,
-            1,
-            "suppression list (manual)",
-        ),
+        ("customer unsubscribe id=order2", true, 0, "unsubscribed since"),
+        ("customer subscribe id=order1", false, 0, "resubscribed since"),
+        ("suppression add ann@example.org", false, 1, "suppression list (manual)"),
     ] {
         shop.run(&change.split(' ').collect::<Vec<_>>()).await?;
         let consent = cli.json(&show).await?["consent"].take();
-        ensure!(
-            consent["unsubscribed_at"].is_string() == unsubscribed,
-            "{change}: {consent}"
-        );
-        ensure!(
-            consent["blocks"].as_array().map(Vec::len) == Some(blocks),
-            "{change}: {consent}"
-        );
+        ensure!(consent["unsubscribed_at"].is_string() == unsubscribed, "{change}: {consent}");
+        ensure!(consent["blocks"].as_array().map(Vec::len) == Some(blocks), "{change}: {consent}");
         says(&shop.run(&show).await?, text)?;
         let arrived = shop.offer("order1", "ann@example.org").await?;
         ensure!(arrived == (!unsubscribed && blocks == 0), "{change}");
@@ -176,16 +124,12 @@ async fn an_address_that_does_not_exist_is_tried_once() -> Result<()> {
         ensure!(!shop.offer(who, "full@example.org").await?);
     }
     ensure!(shop.relay.asked() == ["gone@example.org", "full@example.org", "full@example.org"]);
-    says(
-        &shop.run(&["suppression", "list", "gone"]).await?,
-        "no such user",
-    )?;
+    says(&shop.run(&["suppression", "list", "gone"]).await?, "no such user")?;
     // Consent does not make an address deliverable.
     shop.relay.accept_all();
     shop.tell("email.subscribed", "one", json!({})).await?;
     ensure!(!shop.offer("one", "gone@example.org").await?);
-    shop.run(&["suppression", "remove", "Gone@example.org"])
-        .await?;
+    shop.run(&["suppression", "remove", "Gone@example.org"]).await?;
     ensure!(shop.offer("one", "gone@example.org").await?);
     Ok(())
 }
@@ -199,19 +143,12 @@ async fn an_exported_list_imports_unchanged_into_another_workspace() -> Result<(
         "Opt-outs\r\nE-Mail;Reason\r\nnobody;\r\n+49 30 1234567;Spam\r\n{}",
         rows.collect::<String>()
     );
-    let request = ImportSuppressionsRequest {
-        file: file.into(),
-        actor: "ann".into(),
-        ..Default::default()
-    };
+    let request =
+        ImportSuppressionsRequest { file: file.into(), actor: "ann".into(), ..Default::default() };
     let mut service = SuppressionsClient::connect(shop.server.url()).await?;
     let imported = service.import(request).await?.into_inner();
     ensure!(
-        (
-            imported.added,
-            imported.rejected_count,
-            imported.rejected[0].position
-        ) == (2_501, 1, 3),
+        (imported.added, imported.rejected_count, imported.rejected[0].position) == (2_501, 1, 3),
         "{imported:?}"
     );
     ensure!(!shop.offer("c7", "c7@example.org").await?);
@@ -243,10 +180,6 @@ async fn an_exported_list_imports_unchanged_into_another_workspace() -> Result<(
     ];
     says(&shop.run(&import).await?, "2502 added, 0 already listed")?;
     says(&shop.run(&import).await?, "0 added, 2502 already listed")?;
-    ensure!(
-        shop.run(&["--workspace", "other", "suppression", "export"])
-            .await?
-            == exported
-    );
+    ensure!(shop.run(&["--workspace", "other", "suppression", "export"]).await? == exported);
     Ok(())
 }

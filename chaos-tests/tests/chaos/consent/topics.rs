@@ -34,10 +34,7 @@ stages:
 const ONE_CLICK: &str = "List-Unsubscribe=One-Click";
 
 fn setup() -> Setup {
-    let setup = Setup {
-        shards: 2,
-        ..Setup::default()
-    };
+    let setup = Setup { shards: 2, ..Setup::default() };
     setup.env("SOJOURN_LISTEN__PUBLIC_URL", "http://localhost")
 }
 
@@ -78,13 +75,8 @@ async fn gets(shop: &Shop, who: &str, mailbox: &str, expected: &str) -> Result<(
     let email = json!({ "email": format!("{mailbox}@example.org") });
     shop.tell("shop.week", who, email).await?;
     let timeline = shop.settled(who, "weekly").await?;
-    let subjects = Vec::from_iter(
-        shop.relay
-            .got()
-            .iter()
-            .skip(before)
-            .map(|mail| mail.header("Subject")),
-    );
+    let subjects =
+        Vec::from_iter(shop.relay.got().iter().skip(before).map(|mail| mail.header("Subject")));
     ensure!(
         subjects.join(" ") == expected,
         "{who} at {mailbox} got {subjects:?}, not {expected:?}: {timeline}"
@@ -94,15 +86,9 @@ async fn gets(shop: &Shop, who: &str, mailbox: &str, expected: &str) -> Result<(
 
 /// The path of the unsubscribe link in the latest email with this subject.
 fn link(shop: &Shop, subject: &str) -> Result<String> {
-    let mail = shop
-        .relay
-        .got()
-        .into_iter()
-        .rfind(|mail| mail.header("Subject") == subject);
+    let mail = shop.relay.got().into_iter().rfind(|mail| mail.header("Subject") == subject);
     let header = mail.context("an email")?.header("List-Unsubscribe");
-    Ok(header
-        .trim_matches(['<', '>'])
-        .replace("http://localhost", ""))
+    Ok(header.trim_matches(['<', '>']).replace("http://localhost", ""))
 }
 
 async fn post(shop: &Shop, path: &str, body: &str) -> Result<Answer> {
@@ -112,10 +98,7 @@ async fn post(shop: &Shop, path: &str, body: &str) -> Result<Answer> {
 
 /// The form data that the page's Undo button submits.
 fn undo(page: &Answer) -> Option<String> {
-    let form = page
-        .body
-        .lines()
-        .find(|line| line.contains("value=\"undo"))?;
+    let form = page.body.lines().find(|line| line.contains("value=\"undo"))?;
     let fields = form.split("name=\"").skip(1).filter_map(|input| {
         let (name, rest) = input.split_once("\" value=\"")?;
         Some(format!("{name}={}", rest.split('"').next()?))
@@ -129,10 +112,7 @@ async fn readers_choose_topics_and_undo_only_their_own_changes() -> Result<()> {
     gets(shop, "ann", "ann", "sale news").await?;
     let sale = &link(shop, "sale")?;
     for part in ["text/plain", "text/html"] {
-        says(
-            &shop.relay.got()[0].part(part),
-            &format!("{sale}?view=preferences"),
-        )?;
+        says(&shop.relay.got()[0].part(part), &format!("{sale}?view=preferences"))?;
     }
     let (_, page) = shop.server.http(&format!("{sale}?action=all")).await?;
     for text in ["Acme", "#0f766e", "&lt;Deals&gt;", "lang=\"en\""] {
@@ -140,8 +120,7 @@ async fn readers_choose_topics_and_undo_only_their_own_changes() -> Result<()> {
     }
     gets(shop, "ann", "ann", "sale news").await?;
 
-    shop.tell("crm.synced", "ann", json!({ "language": "de_AT" }))
-        .await?;
+    shop.tell("crm.synced", "ann", json!({ "language": "de_AT" })).await?;
     let left = post(shop, sale, ONE_CLICK).await?;
     says(&left.body, "„Angebote“ abgemeldet")?;
     gets(shop, "ann", "ann", "news").await?;
@@ -152,19 +131,10 @@ async fn readers_choose_topics_and_undo_only_their_own_changes() -> Result<()> {
 
     // Ann submits a page that she loaded before support unsubscribed her from the newsletter. That must not resubscribe her.
     run(shop, "customer unsubscribe id=ann --topic news").await?;
-    let saved = post(
-        shop,
-        sale,
-        "action=save&was=promotions&was=news&topic=news&topic=beta",
-    )
-    .await?;
+    let saved =
+        post(shop, sale, "action=save&was=promotions&was=news&topic=news&topic=beta").await?;
     gets(shop, "ann", "ann", "beta").await?;
-    post(
-        shop,
-        sale,
-        &(undo(&saved).context("an undo")? + "&left=news"),
-    )
-    .await?;
+    post(shop, sale, &(undo(&saved).context("an undo")? + "&left=news")).await?;
     gets(shop, "ann", "ann", "sale").await?;
 
     // The unsubscribe link of an email without a topic opts out of everything.
@@ -172,12 +142,7 @@ async fn readers_choose_topics_and_undo_only_their_own_changes() -> Result<()> {
     post(shop, offer, ONE_CLICK).await?;
     let left = post(shop, offer, ONE_CLICK).await?;
     gets(shop, "ann", "ann", "").await?;
-    ensure!(
-        post(shop, offer, &undo(&left).context("an undo")?)
-            .await?
-            .status
-            == 200
-    );
+    ensure!(post(shop, offer, &undo(&left).context("an undo")?).await?.status == 200);
     gets(shop, "ann", "moved", "sale").await?;
     // A link that was sent to Ann's former address cannot subscribe her.
     ensure!(post(shop, sale, "action=save&topic=news").await?.status == 409);
@@ -187,43 +152,13 @@ async fn readers_choose_topics_and_undo_only_their_own_changes() -> Result<()> {
     let rows = [
         ("customer unsubscribe id=WHO", "action=all", "", ""),
         ("", "action=all", "customer unsubscribe id=WHO", ""),
-        (
-            "",
-            "action=all",
-            "signal send email.unsubscribed --customer id=WHO",
-            "",
-        ),
-        (
-            "",
-            "action=all",
-            "suppression add WHO@example.org --reason complaint",
-            "",
-        ),
+        ("", "action=all", "signal send email.unsubscribed --customer id=WHO", ""),
+        ("", "action=all", "suppression add WHO@example.org --reason complaint", ""),
         ("customer unsubscribe visitor=WHO", "action=all", merge, ""),
-        (
-            "customer unsubscribe id=WHO --topic promotions",
-            ONE_CLICK,
-            "",
-            "news",
-        ),
-        (
-            "",
-            ONE_CLICK,
-            "customer unsubscribe id=WHO --topic promotions",
-            "news",
-        ),
-        (
-            "customer unsubscribe visitor=WHO --topic promotions",
-            ONE_CLICK,
-            merge,
-            "news",
-        ),
-        (
-            "",
-            ONE_CLICK,
-            "suppression add WHO@example.org --reason hard-bounce",
-            "",
-        ),
+        ("customer unsubscribe id=WHO --topic promotions", ONE_CLICK, "", "news"),
+        ("", ONE_CLICK, "customer unsubscribe id=WHO --topic promotions", "news"),
+        ("customer unsubscribe visitor=WHO --topic promotions", ONE_CLICK, merge, "news"),
+        ("", ONE_CLICK, "suppression add WHO@example.org --reason hard-bounce", ""),
     ];
     for (row, (before, body, after, expected)) in rows.into_iter().enumerate() {
         let who = &format!("reader{row}");
@@ -238,12 +173,7 @@ async fn readers_choose_topics_and_undo_only_their_own_changes() -> Result<()> {
         if !after.is_empty() {
             run(shop, &after.replace("WHO", who)).await?;
         }
-        post(
-            shop,
-            sale,
-            undo(&left).as_deref().unwrap_or("action=undo_all"),
-        )
-        .await?;
+        post(shop, sale, undo(&left).as_deref().unwrap_or("action=undo_all")).await?;
         gets(shop, who, who, expected).await?;
     }
 
@@ -263,33 +193,14 @@ async fn readers_choose_topics_and_undo_only_their_own_changes() -> Result<()> {
     says(&unlinked, "not subscribed")?;
 
     let misspelt = WEEKLY.replace("topic: news", "topic: newz");
-    says(
-        &with_file(shop, 1, "journey publish", &misspelt).await?,
-        "did you mean `news`",
-    )?;
-    ensure!(
-        shop.client
-            .set_topics(&customer("ann"), &[("newz", false)], "kim")
-            .await
-            .is_err()
-    );
-    says(
-        &with_file(shop, 1, "contact put", "topics: []").await?,
-        "never subscribed",
-    )?;
-    let removal = shop
-        .client
-        .remove_topic_suppression("reader0@example.org", "", "kim");
+    says(&with_file(shop, 1, "journey publish", &misspelt).await?, "did you mean `news`")?;
+    ensure!(shop.client.set_topics(&customer("ann"), &[("newz", false)], "kim").await.is_err());
+    says(&with_file(shop, 1, "contact put", "topics: []").await?, "never subscribed")?;
+    let removal = shop.client.remove_topic_suppression("reader0@example.org", "", "kim");
     ensure!(removal.await.is_err());
 
     // Recipients can still unsubscribe from a topic that a journey uses after it has been removed from the policy.
-    with_file(
-        shop,
-        0,
-        "contact put",
-        &POLICY.replace("topic: news", "topic: tips"),
-    )
-    .await?;
+    with_file(shop, 0, "contact put", &POLICY.replace("topic: news", "topic: tips")).await?;
     run(shop, "customer unsubscribe id=fay --topic news").await?;
     run(shop, "suppression add gus@example.org --topic news").await?;
     gets(shop, "fay", "fay", "sale").await?;
@@ -303,11 +214,7 @@ async fn choices_survive_erasure_a_restore_and_an_export() -> Result<()> {
     for who in ["ann", "bo", "erased"] {
         shop.start("crm.synced", who).await?;
     }
-    run(
-        &shop,
-        "customer unsubscribe id=bo --topic news --topic promotions",
-    )
-    .await?;
+    run(&shop, "customer unsubscribe id=bo --topic news --topic promotions").await?;
     let id = backup(&shop.server, &place).await?;
     for line in [
         "customer subscribe id=bo --topic news --topic beta",
@@ -321,10 +228,7 @@ async fn choices_survive_erasure_a_restore_and_an_export() -> Result<()> {
         run(&shop, line).await?;
     }
     gets(&shop, "erased", "erased2", "sale beta").await?;
-    says(
-        &run(&shop, "customer export id=erased").await?,
-        r#""kind":"topic""#,
-    )?;
+    says(&run(&shop, "customer export id=erased").await?, r#""kind":"topic""#)?;
     run(&shop, "customer erase id=erased --reason test").await?;
     let exported = run(&shop, "suppression export").await?;
     ensure!(!exported.contains("erased"), "{exported}");
@@ -343,33 +247,19 @@ async fn choices_survive_erasure_a_restore_and_an_export() -> Result<()> {
     with_file(shop, 0, "suppression import", &exported).await?;
     gets(shop, "cy", "cy", "").await?;
     ensure!(shop.offer("cy", "cy@example.org").await?);
-    let mut request = ListSuppressionsRequest {
-        page_size: 1,
-        ..Default::default()
-    };
+    let mut request = ListSuppressionsRequest { page_size: 1, ..Default::default() };
     for remaining in (0..6).rev() {
         let page = shop.client.suppressions(request.clone()).await?;
-        ensure!(
-            page.total == 6 && page.next_page_token.is_empty() == (remaining == 0),
-            "{page:?}"
-        );
+        ensure!(page.total == 6 && page.next_page_token.is_empty() == (remaining == 0), "{page:?}");
         request.page_token = page.next_page_token;
     }
-    with_file(
-        shop,
-        0,
-        "suppression import",
-        "Email,Company,Topic\ndi@example.org,Acme,news\n",
-    )
-    .await?;
+    with_file(shop, 0, "suppression import", "Email,Company,Topic\ndi@example.org,Acme,news\n")
+        .await?;
     gets(shop, "di", "di", "").await?;
 
     // An imported opt-out from an unknown topic counts as an opt-out from everything.
     let foreign = "email,topic,at\ned@example.org,Weekly deals,\nflo@example.org,deals,2020-01-01T00:00:00Z\ngil@example.org,News,\n";
-    says(
-        &with_file(shop, 0, "suppression import", foreign).await?,
-        "their topic: 2",
-    )?;
+    says(&with_file(shop, 0, "suppression import", foreign).await?, "their topic: 2")?;
     gets(shop, "ed", "ed", "").await?;
     gets(shop, "flo", "flo", "").await?;
     gets(shop, "gil", "gil", "sale").await
@@ -380,16 +270,9 @@ async fn a_cap_postpones_messages_and_counts_those_from_before_it() -> Result<()
     let mut shop = Shop::open(Setup::default()).await?;
     publish(&shop.client, OFFER).await?;
     let cap = |rest: &str| format!("caps: [{{ of: email, {rest} }}]");
-    with_file(
-        &shop,
-        0,
-        "contact put",
-        &cap("at_most: 1, within: 1s, postpone: true"),
-    )
-    .await?;
-    let without_topics = WEEKLY
-        .replace("topic: promotions\n", "")
-        .replace("topic: beta", "required: true");
+    with_file(&shop, 0, "contact put", &cap("at_most: 1, within: 1s, postpone: true")).await?;
+    let without_topics =
+        WEEKLY.replace("topic: promotions\n", "").replace("topic: beta", "required: true");
     let warnings = with_file(&shop, 0, "journey publish", &without_topics).await?;
     says(&warnings, "`topic` has no effect yet")?;
     for _ in 0..3 {
@@ -403,13 +286,7 @@ async fn a_cap_postpones_messages_and_counts_those_from_before_it() -> Result<()
 
     // Widen the cap's window to a day. It must apply both to Ann, whose record has already dropped her first messages, and to Bo,
     // whose record has all of his.
-    with_file(
-        &shop,
-        0,
-        "contact put",
-        &cap("at_most: 2, within: 1d, postpone: true"),
-    )
-    .await?;
+    with_file(&shop, 0, "contact put", &cap("at_most: 2, within: 1d, postpone: true")).await?;
     for _ in 0..2 {
         ensure!(shop.offer("bo", "bo@example.org").await?);
     }
@@ -460,10 +337,7 @@ async fn postponed_messages_hold_up_no_other_action_and_expire() -> Result<()> {
         shop.start("shop.followed", who).await?;
         eventually("staff are told", || subjects(from).len() >= 2).await?;
         ensure!(subjects(from) == ["One", "Staff"], "{:?}", subjects(from));
-        until(why, WHOLE, async || {
-            Ok(shop.timeline(who, "followed").await?.find(why))
-        })
-        .await?;
+        until(why, WHOLE, async || Ok(shop.timeline(who, "followed").await?.find(why))).await?;
     }
     Ok(())
 }

@@ -48,11 +48,9 @@ pub fn preset_of(name: &str) -> &str {
 
 pub fn table() -> Result<Vec<VendorOptOut>> {
     let mut rows = Vec::new();
-    for (heading, covers) in [
-        ("email", Covers::Email),
-        ("all_email", Covers::AllEmail),
-        ("phone", Covers::Phone),
-    ] {
+    for (heading, covers) in
+        [("email", Covers::Email), ("all_email", Covers::AllEmail), ("phone", Covers::Phone)]
+    {
         for (name, requests) in section(heading)? {
             rows.push(VendorOptOut {
                 preset: preset_of(&name).to_owned(),
@@ -87,9 +85,7 @@ impl Vendors {
     pub async fn connect(server: &Server, workspace: &str) -> Result<Vendors> {
         let sendgrid_key = KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256)?;
         let mut urls = BTreeMap::new();
-        for preset in [
-            "hubspot", "sendgrid", "shopify", "stripe", "twilio", "zoho_crm",
-        ] {
+        for preset in ["hubspot", "sendgrid", "shopify", "stripe", "twilio", "zoho_crm"] {
             let file = server.scratch().join(format!("{workspace}-{preset}.key"));
             match preset {
                 "sendgrid" => std::fs::write(&file, sendgrid_key.public_key_pem())?,
@@ -101,10 +97,7 @@ impl Vendors {
             );
             let args: Vec<&str> = add.split(' ').chain([secret.as_str()]).collect();
             let added = server.commands().json(&args).await?;
-            urls.insert(
-                preset,
-                added["hook_url"].as_str().context("no URL")?.to_owned(),
-            );
+            urls.insert(preset, added["hook_url"].as_str().context("no URL")?.to_owned());
         }
         Ok(Vendors { urls, sendgrid_key })
     }
@@ -127,12 +120,9 @@ impl Vendors {
         (id, email, phone): (u64, &str, &str),
     ) -> Result<Response> {
         let time = jiff::Timestamp::from_microsecond(now())?;
-        let filled = (event
-            .to_string()
-            .replace("$EMAIL", email)
-            .replace("$PHONE", phone))
-        .replace("\"$ID\"", &id.to_string())
-        .replace("$NOW", &time.to_string());
+        let filled = (event.to_string().replace("$EMAIL", email).replace("$PHONE", phone))
+            .replace("\"$ID\"", &id.to_string())
+            .replace("$NOW", &time.to_string());
         let mut event: Value = serde_json::from_str(&filled)?;
         let (url, seconds, millis) = (&self.urls[preset], time.as_second(), time.as_millisecond());
         let sha256 = |text: &str| mac(hmac::HMAC_SHA256, text);
@@ -152,37 +142,23 @@ impl Vendors {
                 body = event.to_string();
                 vec![
                     ("x-hubspot-request-timestamp", millis.to_string()),
-                    (
-                        "x-hubspot-signature-v3",
-                        sha256(&format!("POST{url}{body}{millis}")),
-                    ),
+                    ("x-hubspot-signature-v3", sha256(&format!("POST{url}{body}{millis}"))),
                 ]
             }
             "sendgrid" => {
                 event["sg_event_id"] = new_id().to_string().into();
                 event["timestamp"] = seconds.into();
                 body = json!([event]).to_string();
-                let signature = self
-                    .sendgrid_key
-                    .sign(format!("{seconds}{body}").as_bytes())?;
+                let signature = self.sendgrid_key.sign(format!("{seconds}{body}").as_bytes())?;
                 vec![
-                    (
-                        "x-twilio-email-event-webhook-timestamp",
-                        seconds.to_string(),
-                    ),
-                    (
-                        "x-twilio-email-event-webhook-signature",
-                        BASE64_STANDARD.encode(signature),
-                    ),
+                    ("x-twilio-email-event-webhook-timestamp", seconds.to_string()),
+                    ("x-twilio-email-event-webhook-signature", BASE64_STANDARD.encode(signature)),
                 ]
             }
             "shopify" => {
                 body = event["body"].to_string();
                 vec![
-                    (
-                        "x-shopify-topic",
-                        event["topic"].as_str().context("no topic")?.to_owned(),
-                    ),
+                    ("x-shopify-topic", event["topic"].as_str().context("no topic")?.to_owned()),
                     ("x-shopify-webhook-id", new_id().to_string()),
                     ("x-shopify-triggered-at", time.to_string()),
                     ("x-shopify-hmac-sha256", sha256(&body)),
@@ -207,10 +183,7 @@ impl Vendors {
                 body = pairs.collect::<Vec<_>>().join("&");
                 vec![
                     (FORM.0, FORM.1.to_owned()),
-                    (
-                        "x-twilio-signature",
-                        mac(hmac::HMAC_SHA1_FOR_LEGACY_USE_ONLY, &signed),
-                    ),
+                    ("x-twilio-signature", mac(hmac::HMAC_SHA1_FOR_LEGACY_USE_ONLY, &signed)),
                 ]
             }
             "zoho_crm" => {

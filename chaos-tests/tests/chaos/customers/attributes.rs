@@ -50,10 +50,7 @@ async fn an_attribute_moves_every_order_of_its_customer_through_a_kill() -> Resu
     let receipt = send(&client, checked()?).await?;
     ensure!(
         receipt.parts.len() == 3
-            && receipt
-                .parts
-                .iter()
-                .all(|p| matches!(p.fate, Some(Fate::Moved { .. }))),
+            && receipt.parts.iter().all(|p| matches!(p.fate, Some(Fate::Moved { .. }))),
         "{receipt:?}"
     );
     server.crash().await?;

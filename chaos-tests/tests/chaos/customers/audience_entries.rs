@@ -38,23 +38,12 @@ async fn join(server: &Server, customers: Range<u32>) -> Result<()> {
     }
     for number in customers {
         let (who, id) = (customer(&format!("c{number}")), format!("id=c{number}"));
-        let why = [
-            "execution",
-            "why",
-            "--journey",
-            "welcome",
-            "--customer",
-            &id,
-        ];
-        until(
-            "the join starts the journey or is refused",
-            WHOLE,
-            async || {
-                let has_started = execution(&client, &who, "welcome").await.is_ok();
-                let text = cli.ends(1, &why).await.unwrap_or_default();
-                Ok((has_started || text.contains("is full for today")).then_some(()))
-            },
-        )
+        let why = ["execution", "why", "--journey", "welcome", "--customer", &id];
+        until("the join starts the journey or is refused", WHOLE, async || {
+            let has_started = execution(&client, &who, "welcome").await.is_ok();
+            let text = cli.ends(1, &why).await.unwrap_or_default();
+            Ok((has_started || text.contains("is full for today")).then_some(()))
+        })
         .await?;
     }
     Ok(())
@@ -99,11 +88,7 @@ async fn a_date_fires_once_across_kills() -> Result<()> {
         let due = due.to_zoned(jiff::tz::TimeZone::UTC);
         let since = due.checked_sub(jiff::Span::new().years(4))?.timestamp();
         let update = signal("crm.updated", &customer(who), id);
-        send(
-            &client,
-            update.attributes(&json!({ "since": since.to_string() }))?,
-        )
-        .await
+        send(&client, update.attributes(&json!({ "since": since.to_string() }))?).await
     };
     let greeted = async |who: &str| {
         until("the date starts the journey", WHOLE, async || {

@@ -55,10 +55,7 @@ async fn preview(server: &Server, name: &str, when: &str) -> Result<Value> {
     let args = ["audience", "preview", &file(server, name, when)?];
     let found = server.commands().json(&args).await?;
     let fields = ["members", "unknown", "added", "removed"];
-    Ok(fields
-        .map(|field| found[field].clone())
-        .into_iter()
-        .collect())
+    Ok(fields.map(|field| found[field].clone()).into_iter().collect())
 }
 
 /// Waits until an audience is ready and has these keys as its members, which must also be its count.
@@ -77,8 +74,7 @@ async fn has_members(cli: &Cli, name: &str, expected: &[&str]) -> Result<()> {
 }
 
 async fn why(cli: &Cli, audience: &str, customer: &str) -> Result<Value> {
-    cli.json(&["audience", "why", audience, "--customer", customer])
-        .await
+    cli.json(&["audience", "why", audience, "--customer", customer]).await
 }
 
 fn event(kind: &str, who: &str) -> Signal {
@@ -146,9 +142,7 @@ async fn three_nodes_agree_on_previews_counts_members_and_filters() -> Result<()
     ensure!(paged == pros, "{paged:?}");
 
     ensure!(count(&cli, "--audience pro").await? == 10);
-    let typo = cli
-        .ends(1, &words("execution list --audience pros"))
-        .await?;
+    let typo = cli.ends(1, &words("execution list --audience pros")).await?;
     says(&typo, "no audience \"pros\"")?;
     ensure!(
         crate::journeys::batches::run(&cli, "hold --audience pro").await? == json!([10, 10, 0, 0])

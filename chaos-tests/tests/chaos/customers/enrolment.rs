@@ -44,12 +44,7 @@ async fn enrol(cli: &Cli, file: &str, webinar: &str, flags: &[&str]) -> Result<V
     let out = cli.json(&[&args[..], flags].concat()).await?;
     let rejected = out["rejected"].as_array().into_iter().flatten();
     let lines = Vec::from_iter(rejected.map(|row| &row["line"]));
-    Ok(json!([
-        out["enrolled"],
-        out["contacted"],
-        out["already_enrolled"],
-        lines
-    ]))
+    Ok(json!([out["enrolled"], out["contacted"], out["already_enrolled"], lines]))
 }
 
 async fn runs(client: &Client, name: &str) -> Result<Vec<wire::CustomerRun>> {
@@ -64,8 +59,7 @@ async fn a_file_enrols_each_person_once_however_often_it_is_used() -> Result<()>
     let (client, cli) = (cluster.client()?, cluster.commands());
     publish(&client, WEBINAR).await?;
     send(&client, about("email.unsubscribed", "bo")).await?;
-    cli.ends(0, &["suppression", "add", "cy@example.org"])
-        .await?;
+    cli.ends(0, &["suppression", "add", "cy@example.org"]).await?;
     let path = cluster.node(0).scratch().join("people.csv");
     let file = &path.display().to_string();
     std::fs::write(&path, PEOPLE)?;
@@ -84,19 +78,12 @@ async fn a_file_enrols_each_person_once_however_often_it_is_used() -> Result<()>
     ensure!(enrol(&cli, file, "may", &["--yes"]).await? == nobody);
     send(&client, about("webinar.attended", "ann")).await?;
     ensure!(enrol(&cli, file, "may", &["--yes"]).await? == nobody);
-    let invitations = wire::ListRecentSignalsRequest {
-        r#type: "invited".to_owned(),
-        ..Default::default()
-    };
+    let invitations =
+        wire::ListRecentSignalsRequest { r#type: "invited".to_owned(), ..Default::default() };
     let sent = client.recent_signals(invitations).await?.signals;
     let receipts = sent.into_iter().filter_map(|sent| sent.receipt);
     ensure!(receipts.filter(|receipt| !receipt.duplicate).count() <= 3);
-    ensure!(
-        runs(&client, "ann")
-            .await?
-            .iter()
-            .all(|run| run.ended_at.is_some())
-    );
+    ensure!(runs(&client, "ann").await?.iter().all(|run| run.ended_at.is_some()));
 
     // Customers who have finished the journey re-enter only with `--again`, and only once.
     let again = ["--yes", "--again"];
@@ -114,11 +101,7 @@ async fn other_journeys_and_unusable_input_are_reported_before_anything_is_sent(
     let server = Server::start(Setup::default()).await?;
     let (client, cli) = (server.client()?, server.commands());
     publish(&client, WEBINAR).await?;
-    publish(
-        &client,
-        &WEBINAR.replace("journey: webinar", "journey: echo"),
-    )
-    .await?;
+    publish(&client, &WEBINAR.replace("journey: webinar", "journey: echo")).await?;
     let path = server.scratch().join("people.csv");
     let file = &path.display().to_string();
     std::fs::write(&path, PEOPLE)?;
@@ -126,26 +109,12 @@ async fn other_journeys_and_unusable_input_are_reported_before_anything_is_sent(
     ensure!(cli.json(&command).await?["other_journeys"] == json!({ "echo": 3 }));
     for (code, flags, expected) in [
         (2, ["--column", "email=ignore"], "choose the column"),
-        (
-            2,
-            ["--column", "name=attribute:country"],
-            "both imported as",
-        ),
-        (
-            1,
-            ["--type", "webinar.attended"],
-            "entry signals: webinar.invited",
-        ),
+        (2, ["--column", "name=attribute:country"], "both imported as"),
+        (1, ["--type", "webinar.attended"], "entry signals: webinar.invited"),
     ] {
-        says(
-            &cli.ends(code, &[&command[..], &flags].concat()).await?,
-            expected,
-        )?;
+        says(&cli.ends(code, &[&command[..], &flags].concat()).await?, expected)?;
     }
-    std::fs::write(
-        &path,
-        "email,country,starts\nann@example.org,US,05/03/2027 10:00",
-    )?;
+    std::fs::write(&path, "email,country,starts\nann@example.org,US,05/03/2027 10:00")?;
     let text = cli.ends(1, &command).await?;
     says(&text, "looks like dates")?;
     says(&text, "the journey would fail")?;
@@ -167,9 +136,7 @@ stages:
     send(&client, about("app.opened", "ann")).await?;
     std::fs::write(&path, PEOPLE)?;
     ensure!(cli.json(&command).await?["other_journeys"] == json!({ "echo": 3, "quiet": 1 }));
-    client
-        .deactivate("quiet", Deactivation::Drop, "test")
-        .await?;
+    client.deactivate("quiet", Deactivation::Drop, "test").await?;
     ensure!(cli.json(&command).await?["other_journeys"] == json!({ "echo": 3 }));
     Ok(())
 }

@@ -103,19 +103,11 @@ async fn the_example_crosses_four_applications_on_three_nodes() -> Result<()> {
     let import = format!("signal import examples/lead/signals.csv {MAPPING} --history --no-resume");
     run(&cli, 0, &import).await?;
 
-    let ada = [
-        "crm_id=4711",
-        "email=ada@example.com",
-        "phone=+31205550100",
-        "visitor=v-ada",
-    ];
+    let ada = ["crm_id=4711", "email=ada@example.com", "phone=+31205550100", "visitor=v-ada"];
     let first = execution(&client, &id(ada[0]), "lead").await?;
     for identifier in ada {
         let found = execution(&client, &id(identifier), "lead").await?;
-        ensure!(
-            found.id == first.id && found.stage == "won",
-            "{identifier}: {found:?}"
-        );
+        ensure!(found.id == first.id && found.stage == "won", "{identifier}: {found:?}");
     }
     let bo = execution(&client, &id("visitor=v-bo"), "lead").await?;
     ensure!(bo.stage == "lost", "Bo's overdue timer fired: {bo:?}");
@@ -136,25 +128,15 @@ async fn the_example_crosses_four_applications_on_three_nodes() -> Result<()> {
     let found = client.find_customers("v-cy", 10).await?;
     ensure!(found.customers.len() == 1, "{found:?}");
     let replayed = read(&cli, "journey replay examples/lead/journey.yaml").await?;
-    ensure!(
-        replayed["customers"] == 3 && replayed["signals"] == 15,
-        "{replayed}"
-    );
+    ensure!(replayed["customers"] == 3 && replayed["signals"] == 15, "{replayed}");
 
     let simulate = format!(
         "simulate examples/lead/journey.yaml --input examples/lead/signals.csv {MAPPING} --identity \
          crm_id,email,phone,visitor --shared visitor"
     );
-    let (simulated, real) = (
-        read(&cli, &simulate).await?,
-        read(&cli, "journey report lead").await?,
-    );
-    ensure!(
-        real["outcomes"]
-            .as_array()
-            .is_some_and(|all| all.len() == 3),
-        "{real}"
-    );
+    let (simulated, real) =
+        (read(&cli, &simulate).await?, read(&cli, "journey report lead").await?);
+    ensure!(real["outcomes"].as_array().is_some_and(|all| all.len() == 3), "{real}");
     assert_eq!(simulated["reports"][0]["outcomes"], real["outcomes"]);
     new_identifiers_go_to_one_customer_each(&client).await
 }
@@ -163,14 +145,9 @@ async fn the_example_crosses_four_applications_on_three_nodes() -> Result<()> {
 async fn new_identifiers_go_to_one_customer_each(client: &Client) -> Result<()> {
     let people = (0..24).map(|n| format!("crm_id=c{n} phone=555{n} visitor=b{}", n / 3));
     let people: Vec<String> = people.collect();
-    let sent = people
-        .iter()
-        .map(|who| emit(client, "web.pricing.viewed", who));
+    let sent = people.iter().map(|who| emit(client, "web.pricing.viewed", who));
     let receipts = futures::future::try_join_all(sent).await?;
-    let asked: Vec<Identifier> = people
-        .iter()
-        .flat_map(|who| who.split(' ').map(id))
-        .collect();
+    let asked: Vec<Identifier> = people.iter().flat_map(|who| who.split(' ').map(id)).collect();
     let keys = client.resolve(&asked).await?;
     let mut owners = 0;
     for ((asked, keys), receipt) in asked.chunks(3).zip(keys.chunks(3)).zip(receipts) {
@@ -188,21 +165,12 @@ async fn new_identifiers_go_to_one_customer_each(client: &Client) -> Result<()> 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn conflicts_are_listed_merged_and_unlinked() -> Result<()> {
     let (server, client, cli) = start().await?;
-    says(
-        &run(&cli, 1, "customer link crm_id=7 phone=555 --reason call").await?,
-        "identity put",
-    )?;
+    says(&run(&cli, 1, "customer link crm_id=7 phone=555 --reason call").await?, "identity put")?;
     run(&cli, 0, "identity put crm_id email").await?;
-    says(
-        &run(&cli, 1, "identity put email crm_id").await?,
-        "reordered",
-    )?;
+    says(&run(&cli, 1, "identity put email crm_id").await?, "reordered")?;
     run(&cli, 0, PUT).await?;
     for (who, city) in [("crm_id=7", "Delft"), ("crm_id=8", "Leiden")] {
-        let seen = signal(
-            "web.pricing.viewed",
-            &format!("{who} email=ada@example.com"),
-        );
+        let seen = signal("web.pricing.viewed", &format!("{who} email=ada@example.com"));
         send(&client, seen.attributes(&json!({ "city": city }))?).await?;
     }
     let conflict = read(&cli, "identity conflicts").await?;
@@ -210,12 +178,7 @@ async fn conflicts_are_listed_merged_and_unlinked() -> Result<()> {
         conflict["owner"]["value"] == "7" && conflict["customer"]["value"] == "8",
         "{conflict}"
     );
-    run(
-        &cli,
-        1,
-        "customer link crm_id=8 email=ada@example.com --reason call",
-    )
-    .await?;
+    run(&cli, 1, "customer link crm_id=8 email=ada@example.com --reason call").await?;
 
     let (older, later) = (
         execution(&client, &id("crm_id=7"), "lead").await?.id,
@@ -230,17 +193,8 @@ async fn conflicts_are_listed_merged_and_unlinked() -> Result<()> {
         json!([{ "journey": "lead", "instance": null, "ends": later, "continues": older }]);
     assert_eq!(preview["superseded"], superseded);
     assert_eq!(key_of(&client, "crm_id=8").await?, "crm_id=8");
-    run(
-        &cli,
-        1,
-        "customer merge crm_id=9 --into crm_id=7 --reason typo",
-    )
-    .await?;
-    let merged = read(
-        &cli,
-        "customer merge crm_id=8 --into crm_id=7 --reason duplicate",
-    )
-    .await?;
+    run(&cli, 1, "customer merge crm_id=9 --into crm_id=7 --reason typo").await?;
+    let merged = read(&cli, "customer merge crm_id=8 --into crm_id=7 --reason duplicate").await?;
     assert_eq!(merged["superseded"], superseded);
     assert_eq!(execution(&client, &id("crm_id=8"), "lead").await?.id, older);
     says(&run(&cli, 0, "identity conflicts").await?, "no conflicts")?;
@@ -250,15 +204,9 @@ async fn conflicts_are_listed_merged_and_unlinked() -> Result<()> {
     run(&cli, 0, "customer unsubscribe phone=555").await?;
     run(&cli, 1, "customer unlink crm_id=7 --reason key").await?;
     for _ in 0..2 {
-        let unlinked = read(
-            &cli,
-            "customer unlink phone=555 --reason reassigned --command-id u-1",
-        )
-        .await?;
-        assert_eq!(
-            unlinked["customer"]["attributes"]["unsubscribed"]["value"],
-            true
-        );
+        let unlinked =
+            read(&cli, "customer unlink phone=555 --reason reassigned --command-id u-1").await?;
+        assert_eq!(unlinked["customer"]["attributes"]["unsubscribed"]["value"], true);
     }
     assert_eq!(
         causes(server.url(), "phone=555", "", false).await?,
@@ -272,30 +220,10 @@ async fn conflicts_are_listed_merged_and_unlinked() -> Result<()> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_backfill_links_what_earlier_signals_carried() -> Result<()> {
     let (_server, client, cli) = start().await?;
-    emit(
-        &client,
-        "web.pricing.viewed",
-        "visitor=v email=ada@example.com",
-    )
-    .await?;
-    emit(
-        &client,
-        "web.pricing.viewed",
-        "crm_id=7 email=ada@example.com",
-    )
-    .await?;
-    emit(
-        &client,
-        "web.pricing.viewed",
-        "crm_id=8 email=ada@example.com phone=null",
-    )
-    .await?;
-    emit(
-        &client,
-        "web.pricing.viewed",
-        "loan=1 email=ada@example.com",
-    )
-    .await?;
+    emit(&client, "web.pricing.viewed", "visitor=v email=ada@example.com").await?;
+    emit(&client, "web.pricing.viewed", "crm_id=7 email=ada@example.com").await?;
+    emit(&client, "web.pricing.viewed", "crm_id=8 email=ada@example.com phone=null").await?;
+    emit(&client, "web.pricing.viewed", "loan=1 email=ada@example.com").await?;
     run(&cli, 0, PUT).await?;
     assert_eq!(read(&cli, "identity backfill").await?["identifiers"], 3);
     assert_eq!(key_of(&client, "visitor=v").await?, "visitor=v");
@@ -322,10 +250,7 @@ async fn the_sdk_and_imports_keep_connected_signals_in_order() -> Result<()> {
             ("web.pricing.viewed", visitor.clone()),
             ("web.form.submitted", format!("{email} {visitor}")),
             ("mail.link.clicked", email.clone()),
-            (
-                "crm.contact.created",
-                format!("crm_id=c{n} phone=p{n} {email}"),
-            ),
+            ("crm.contact.created", format!("crm_id=c{n} phone=p{n} {email}")),
         ] {
             pending.push(
                 client
@@ -343,12 +268,7 @@ async fn the_sdk_and_imports_keep_connected_signals_in_order() -> Result<()> {
     }
     let file = server.scratch().join("rows.csv");
     std::fs::write(&file, rows)?;
-    run(
-        &cli,
-        0,
-        &format!("signal import {} {MAPPING} --yes", file.display()),
-    )
-    .await?;
+    run(&cli, 0, &format!("signal import {} {MAPPING} --yes", file.display())).await?;
     for n in 0..20 {
         let found = execution(&client, &id(&format!("visitor=v{n}")), "lead").await?;
         ensure!(found.stage == "won", "{n}: {found:?}");
@@ -365,17 +285,10 @@ async fn an_empty_identifier_is_skipped_if_there_is_another() -> Result<()> {
     std::fs::write(&file, rows)?;
     let flags = "--id id --type type --customer crm_id=crm_id --customer email=email";
     says(
-        &run(
-            &cli,
-            1,
-            &format!("signal import {} {flags}", file.display()),
-        )
-        .await?,
+        &run(&cli, 1, &format!("signal import {} {flags}", file.display())).await?,
         "it is empty",
     )?;
-    client
-        .customer(&id("email=ada@example.com"), Read::default())
-        .await?;
+    client.customer(&id("email=ada@example.com"), Read::default()).await?;
 
     let hook = read(
         &cli,
@@ -385,9 +298,7 @@ async fn an_empty_identifier_is_skipped_if_there_is_another() -> Result<()> {
     let url = hook["address"].as_str().context("no address")?;
     let answer = http::post(url, &[], r#"{"crm": null, "email": "bo@example.com"}"#).await?;
     ensure!(answer.status == 200, "{answer:?}");
-    client
-        .customer(&id("email=bo@example.com"), Read::default())
-        .await?;
+    client.customer(&id("email=bo@example.com"), Read::default()).await?;
     // Senders disable URLs that keep failing, so an event without a customer gets a 200 response with the problem in its body.
     let dropped = http::post(url, &[], r#"{"crm": ""}"#).await?;
     ensure!(dropped.status == 200, "{dropped:?}");
@@ -399,16 +310,10 @@ async fn an_empty_identifier_is_skipped_if_there_is_another() -> Result<()> {
 async fn an_identify_by_that_contradicts_the_settings_gets_a_warning() -> Result<()> {
     let (_server, client, cli) = start().await?;
     let warning = "`identify_by` differs";
-    says(
-        &run(&cli, 0, "identity put crm_id email phone").await?,
-        warning,
-    )?;
+    says(&run(&cli, 0, "identity put crm_id email phone").await?, warning)?;
     ensure!(!run(&cli, 0, PUT).await?.contains(warning));
     let reversed = LEAD.replace("[crm_id, email,", "[email, crm_id,");
     let problems = client.publish(&reversed, "test").await?.problems;
-    ensure!(
-        problems.iter().any(|p| p.message.contains(warning)),
-        "{problems:?}"
-    );
+    ensure!(problems.iter().any(|p| p.message.contains(warning)), "{problems:?}");
     Ok(())
 }

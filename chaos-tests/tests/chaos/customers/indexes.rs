@@ -126,10 +126,7 @@ async fn keys(client: &Client, prefix: &str) -> Result<String> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn indexes_follow_moves_merges_erasures_and_evictions() -> Result<()> {
-    let setup = Setup {
-        shards: 1,
-        ..Setup::default()
-    };
+    let setup = Setup { shards: 1, ..Setup::default() };
     let server = Server::start(setup.env("SOJOURN_LIMITS__DEDUP_SECONDS", "1")).await?;
     let (client, cli) = (&server.client()?, server.commands());
     publish(client, SALE).await?;
@@ -205,10 +202,7 @@ async fn a_sorted_page_has_the_first_executions_of_all_shards() -> Result<()> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_restart_indexes_evicted_customers_before_anyone_asks() -> Result<()> {
-    let setup = Setup {
-        shards: 2,
-        ..Setup::default()
-    };
+    let setup = Setup { shards: 2, ..Setup::default() };
     let mut server = Server::start(setup.env("SOJOURN_LIMITS__DEDUP_SECONDS", "1")).await?;
     let client = &server.client()?;
     publish(client, SALE).await?;

@@ -13,11 +13,7 @@ async fn search(client: &Client, words: &str) -> Result<Vec<String>> {
     loop {
         let page = client.list_customers(words, 7, &token).await?;
         ensure!(page.customers.len() <= 7);
-        keys.extend(
-            page.customers
-                .iter()
-                .map(|c| c.identifiers[0].value.clone()),
-        );
+        keys.extend(page.customers.iter().map(|c| c.identifiers[0].value.clone()));
         token = page.next_page_token;
         if token.is_empty() {
             keys.sort();
@@ -38,11 +34,7 @@ async fn pages_cover_every_customer_once_and_words_narrow_them() -> Result<()> {
             _ => json!({ "city": "Rome" }),
         };
         let synced = signal("crm.synced", &customer(key), "1").attributes(&attributes)?;
-        send(
-            &client,
-            synced.customer("email", format!("{key}@example.org")),
-        )
-        .await?;
+        send(&client, synced.customer("email", format!("{key}@example.org"))).await?;
     }
     ensure!(search(&client, "").await? == all);
     for (words, expected) in [
@@ -62,9 +54,7 @@ async fn pages_cover_every_customer_once_and_words_narrow_them() -> Result<()> {
     says(&other.await?, "no customers")?;
     let set = ["customer", "set", "id=c11", "zip=01234", "points:=120"];
     cli.ends(0, &set).await?;
-    let found = cli
-        .json(&["customer", "list", "01234", "points=120"])
-        .await?;
+    let found = cli.json(&["customer", "list", "01234", "points=120"]).await?;
     ensure!(found["name"] == "Zoë Müller", "{found}");
     ensure!(found["attributes"]["city"] == "Paris" && found["last_activity_at"].is_string());
     for (words, count) in [("", 40), ("paris", 2), ("nobody", 0)] {

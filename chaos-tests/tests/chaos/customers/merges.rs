@@ -44,9 +44,7 @@ async fn tell(client: &Client, kind: &str, id: &str, identifiers: &str) -> Resul
 }
 
 pub async fn by_id(client: &Client, id: &str) -> Result<wire::Execution> {
-    let found = client
-        .get(&ExecutionRef::Id(id.into()), Read::default())
-        .await?;
+    let found = client.get(&ExecutionRef::Id(id.into()), Read::default()).await?;
     found.execution.context("the response has no execution")
 }
 
@@ -85,22 +83,9 @@ async fn executions_keep_their_ids_and_continue_across_a_chain_of_merges() -> Re
     let id = first.parts[0].execution.clone();
     link_identifiers(&client).await?;
     let gold = serde_json::json!({ "plan": "gold" });
-    send(
-        &client,
-        signal("crm.changed", "2", "email=ada@example.com").attributes(&gold)?,
-    )
-    .await?;
-    tell(
-        &client,
-        "web.login",
-        "3",
-        "visitor=v1 email=ada@example.com",
-    )
-    .await?;
-    ensure!(
-        by_id(&client, &id).await?.stage == "known",
-        "the merge tries conditions again"
-    );
+    send(&client, signal("crm.changed", "2", "email=ada@example.com").attributes(&gold)?).await?;
+    tell(&client, "web.login", "3", "visitor=v1 email=ada@example.com").await?;
+    ensure!(by_id(&client, &id).await?.stage == "known", "the merge tries conditions again");
     let (reference, hold) = (ExecutionRef::Id(id.clone()), Command::new("ann", "check"));
     client.hold(&reference, &hold).await?;
     tell(&client, "crm.changed", "4", "crm=7 email=ada@example.com").await?;
@@ -110,20 +95,12 @@ async fn executions_keep_their_ids_and_continue_across_a_chain_of_merges() -> Re
     std::fs::remove_dir_all(server.data().join("checkpoints"))?;
     server.again().await?;
     let again = tell(&client, "web.seen", "1", "visitor=v1 email=ada@example.com").await?;
-    ensure!(
-        again.duplicate && again.parts[0].execution == id,
-        "{again:?}"
-    );
+    ensure!(again.duplicate && again.parts[0].execution == id, "{again:?}");
     let repeated = client.hold(&reference, &hold).await?;
     let held = repeated.execution.context("an execution")?;
-    ensure!(
-        repeated.duplicate && held.status() == Status::Held && held.id == id,
-        "{held:?}"
-    );
+    ensure!(repeated.duplicate && held.status() == Status::Held && held.id == id, "{held:?}");
     ensure!(held.customer.is_some_and(|key| key.name == "crm"));
-    client
-        .resume(&reference, &Command::new("ann", "checked"))
-        .await?;
+    client.resume(&reference, &Command::new("ann", "checked")).await?;
 
     let tasks = cli.ends(0, &["task", "list"]).await?;
     says(&tasks, "Call v1")?;
@@ -155,38 +132,21 @@ async fn of_two_runs_in_one_stage_the_older_continues_with_the_newer_facts() -> 
         let (continues, ends) = (open(older, "1", 10).await?, open(later, "2", 50).await?);
         tell(&client, "web.login", "3", &format!("{older} {later}")).await?;
         let ended = by_id(&client, &ends).await?;
-        ensure!(
-            ended.status() == Status::Stopped && ended.outcome() == "merged",
-            "{ended:?}"
-        );
+        ensure!(ended.status() == Status::Stopped && ended.outcome() == "merged", "{ended:?}");
         let cart = execution(&client, &who(later), "cart").await?;
-        ensure!(
-            cart.id == continues && cart.status() == Status::Active,
-            "{cart:?}"
-        );
+        ensure!(cart.id == continues && cart.status() == Status::Active, "{cart:?}");
         says(&format!("{:?}", cart.facts["shop.cart.total"].value), "50")?;
 
         let paid = tell(&client, "shop.order.paid", "4", later).await?;
-        ensure!(
-            paid.parts.len() == 1 && paid.parts[0].execution == continues,
-            "{paid:?}"
-        );
+        ensure!(paid.parts.len() == 1 && paid.parts[0].execution == continues, "{paid:?}");
         ensure!(execution(&client, &who(older), "cart").await?.id == continues);
         let next = open(later, "5", 10).await?;
-        ensure!(
-            next != continues && next != ends,
-            "an ID was used again: {next}"
-        );
+        ensure!(next != continues && next != ends, "an ID was used again: {next}");
         ensure!(by_id(&client, &ends).await?.outcome() == "merged");
     }
-    let report = server
-        .commands()
-        .json(&["journey", "report", "cart"])
-        .await?;
+    let report = server.commands().json(&["journey", "report", "cart"]).await?;
     let mut stages = report["stages"].as_array().into_iter().flatten();
-    let open = stages
-        .find(|stage| stage["stage"] == "open")
-        .context("a stage")?;
+    let open = stages.find(|stage| stage["stage"] == "open").context("a stage")?;
     ensure!(open["here"] == 2, "{report}");
     Ok(())
 }
@@ -197,52 +157,24 @@ async fn an_unlinked_identifier_keeps_its_opt_out_and_never_reuses_an_id() -> Re
     let client = server.client()?;
     publish(&client, CART).await?;
     link_identifiers(&client).await?;
-    let opened = tell(
-        &client,
-        "shop.cart.opened",
-        "1",
-        "email=a@example.com visitor=v",
-    )
-    .await?;
+    let opened = tell(&client, "shop.cart.opened", "1", "email=a@example.com visitor=v").await?;
     let cart = opened.parts[0].execution.clone();
-    tell(
-        &client,
-        "email.unsubscribed",
-        "2",
-        "crm=7 email=a@example.com",
-    )
-    .await?;
-    let (address, command) = (
-        who("email=a@example.com"),
-        Command::new("ann", "reassigned"),
-    );
+    tell(&client, "email.unsubscribed", "2", "crm=7 email=a@example.com").await?;
+    let (address, command) = (who("email=a@example.com"), Command::new("ann", "reassigned"));
     for _ in 0..2 {
         client.unlink(&address, &command).await?;
     }
     let separated = client.customer(&who("visitor=v"), Read::default()).await?;
-    ensure!(
-        separated.identifiers[0].name == "email" && separated.runs.is_empty(),
-        "{separated:?}"
-    );
-    ensure!(
-        separated.attributes.contains_key("unsubscribed"),
-        "{separated:?}"
-    );
-    ensure!(
-        by_id(&client, &cart)
-            .await?
-            .customer
-            .is_some_and(|key| key.name == "crm")
-    );
+    ensure!(separated.identifiers[0].name == "email" && separated.runs.is_empty(), "{separated:?}");
+    ensure!(separated.attributes.contains_key("unsubscribed"), "{separated:?}");
+    ensure!(by_id(&client, &cart).await?.customer.is_some_and(|key| key.name == "crm"));
 
     let both = tell(&client, "crm.changed", "3", "crm=7 email=a@example.com").await?;
     says(&both.notes.join("\n"), "was unlinked")?;
     let own = tell(&client, "shop.cart.opened", "4", "visitor=v").await?;
     let own = own.parts[0].execution.clone();
     ensure!(own != cart);
-    client
-        .merge(&address, &who("crm=7"), &Command::new("ann", "a mistake"))
-        .await?;
+    client.merge(&address, &who("crm=7"), &Command::new("ann", "a mistake")).await?;
     ensure!(execution(&client, &who("visitor=v"), "cart").await?.id == cart);
     ensure!(by_id(&client, &own).await?.outcome() == "merged");
     Ok(())
@@ -253,10 +185,8 @@ async fn pipelined_signals_keep_their_order_through_merges() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
     publish(&server.client()?, CART).await?;
     link_identifiers(&server.client()?).await?;
-    let identifier = |name: &str| wire::Identifier {
-        name: name.into(),
-        value: "ada@example.com".into(),
-    };
+    let identifier =
+        |name: &str| wire::Identifier { name: name.into(), value: "ada@example.com".into() };
     let signals = (0..150).map(|number| {
         let linked = match number {
             20 => Some("email"),
@@ -267,11 +197,7 @@ async fn pipelined_signals_keep_their_order_through_merges() -> Result<()> {
             id: number.to_string(),
             source: "test".into(),
             r#type: "shop.cart.opened".into(),
-            identifiers: ["visitor"]
-                .into_iter()
-                .chain(linked)
-                .map(identifier)
-                .collect(),
+            identifiers: ["visitor"].into_iter().chain(linked).map(identifier).collect(),
             ..Default::default()
         }
     });
@@ -290,20 +216,14 @@ async fn pipelined_signals_keep_their_order_through_merges() -> Result<()> {
     }
     ensure!(decided.is_sorted_by_key(|(at, _)| *at), "{decided:?}");
     let keys = [19, 20, 89, 90, 149].map(|number| decided[number].1.as_str());
-    ensure!(
-        keys == ["visitor", "email", "email", "crm", "crm"],
-        "{keys:?}"
-    );
+    ensure!(keys == ["visitor", "email", "email", "crm", "crm"], "{keys:?}");
     Ok(())
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
 async fn history_from_before_a_merge_expires_with_the_customer() -> Result<()> {
-    let setup = Setup {
-        shards: 1,
-        ..Setup::default()
-    };
+    let setup = Setup { shards: 1, ..Setup::default() };
     // Retention sees only customers whose eviction a checkpoint has written to disk.
     let setup = setup.many_checkpoints();
     let setup = setup.env("SOJOURN_LIMITS__DEDUP_SECONDS", "1");
@@ -315,11 +235,7 @@ async fn history_from_before_a_merge_expires_with_the_customer() -> Result<()> {
         let timeline = client.timeline(ExecutionRef::Customer(who(identifier)), Read::default());
         let entries: Vec<_> = timeline.try_collect().await?;
         let causes = entries.into_iter().filter_map(|entry| entry.cause?.cause);
-        anyhow::Ok(
-            causes
-                .filter(|cause| matches!(cause, Cause::Signal(_)))
-                .count(),
-        )
+        anyhow::Ok(causes.filter(|cause| matches!(cause, Cause::Signal(_))).count())
     };
     let expired = async |identifier: &str| {
         let is_empty = async || Ok((signals(identifier).await? == 0).then_some(()));
@@ -358,8 +274,7 @@ async fn a_merge_sends_nothing_twice_and_keeps_the_caps() -> Result<()> {
     link_identifiers(client).await?;
     let policy = shop.server.scratch().join("contact.yaml");
     std::fs::write(&policy, "caps: [{ of: email, at_most: 2, within: 1d }]")?;
-    shop.run(&["contact", "put", &policy.display().to_string()])
-        .await?;
+    shop.run(&["contact", "put", &policy.display().to_string()]).await?;
     let settled = async |id: &str| {
         let is_settled = async || Ok(by_id(client, id).await?.owed.is_empty().then_some(()));
         until("the email is settled", WITHIN, is_settled).await

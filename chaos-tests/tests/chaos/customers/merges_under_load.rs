@@ -77,9 +77,7 @@ async fn check_pair(
     pair: usize,
     receipts: &BTreeMap<String, Receipt>,
 ) -> Result<()> {
-    let visitor = client
-        .customer(&who(&format!("visitor=v{pair}")), Read::default())
-        .await?;
+    let visitor = client.customer(&who(&format!("visitor=v{pair}")), Read::default()).await?;
     let is_merged = visitor.identifiers[0].name == "crm";
     ensure!(is_merged || !receipts.contains_key("link"), "{visitor:?}");
     let opt_out = visitor.attributes.contains_key("unsubscribed");
@@ -104,25 +102,15 @@ async fn check_pair(
     );
 
     let mut ended = Vec::new();
-    for receipt in ["visitor", "crm"]
-        .map(|id| receipts.get(id))
-        .into_iter()
-        .flatten()
-    {
+    for receipt in ["visitor", "crm"].map(|id| receipts.get(id)).into_iter().flatten() {
         let execution = by_id(client, &receipt.parts[0].execution).await?;
         let is_ended = execution.outcome() == "merged";
         let is_paid = execution.stage == "paid";
-        ensure!(
-            is_ended || is_paid || !receipts.contains_key("paid"),
-            "{execution:?}"
-        );
+        ensure!(is_ended || is_paid || !receipts.contains_key("paid"), "{execution:?}");
         ended.push(is_ended);
     }
     if let [one, other] = ended[..] {
-        ensure!(
-            !(one && other) && (one || other) == is_merged,
-            "ended: {ended:?}"
-        );
+        ensure!(!(one && other) && (one || other) == is_merged, "ended: {ended:?}");
     }
     Ok(())
 }
@@ -130,9 +118,7 @@ async fn check_pair(
 /// Checks every pair, and that each execution is listed and counted once. Returns the number of executions.
 async fn check(client: &Client, receipts: &Receipts) -> Result<usize> {
     let checks = futures::stream::iter(receipts).map(async |(pair, receipts)| {
-        check_pair(client, *pair, receipts)
-            .await
-            .with_context(|| format!("pair {pair}"))
+        check_pair(client, *pair, receipts).await.with_context(|| format!("pair {pair}"))
     });
     checks.buffer_unordered(AT_ONCE).try_collect::<()>().await?;
     // A list shows an execution twice while its merge finishes.
@@ -157,12 +143,7 @@ async fn a_kill_and_a_backup_lose_no_signal_execution_or_opt_out() -> Result<()>
         .map(|pair| run_pair(&client, pair, &receipts))
         .buffer_unordered(AT_ONCE)
         .try_collect::<()>();
-    let place = cluster
-        .node(0)
-        .scratch()
-        .join("backups")
-        .display()
-        .to_string();
+    let place = cluster.node(0).scratch().join("backups").display().to_string();
     let faults = async {
         let reached = async |fifths: usize| {
             let has_begun =
@@ -174,10 +155,7 @@ async fn a_kill_and_a_backup_lose_no_signal_execution_or_opt_out() -> Result<()>
         cluster.kill(victim)?;
         reached(2).await?;
         let before = receipts.lock().clone();
-        let made = cluster
-            .commands()
-            .json(&["backup", "now", "--to", &place])
-            .await?;
+        let made = cluster.commands().json(&["backup", "now", "--to", &place]).await?;
         cluster.again(victim).await?;
         reached(4).await?;
         cluster.whole(3).await?;
@@ -190,10 +168,7 @@ async fn a_kill_and_a_backup_lose_no_signal_execution_or_opt_out() -> Result<()>
     cluster.whole(3).await?;
     let all = receipts.lock().clone();
     ensure!(check(&client, &all).await? == 2 * pairs);
-    let report = cluster
-        .commands()
-        .json(&["journey", "report", "visit"])
-        .await?;
+    let report = cluster.commands().json(&["journey", "report", "visit"]).await?;
     let stages = report["stages"].as_array().into_iter().flatten();
     let here: Vec<_> = stages.filter_map(|stage| stage["here"].as_u64()).collect();
     ensure!(here == [0, pairs as u64, 0], "{report}");

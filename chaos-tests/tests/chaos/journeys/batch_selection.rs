@@ -82,10 +82,7 @@ async fn resuming_a_batch_leaves_other_holds_alone() -> Result<()> {
     run(&cli, "hold --where vars.total>100").await?;
     ensure!(run(&cli, "hold").await? == json!([41, 40, 0, 1]));
     let listed = cli.ends(0, &words("execution list --batch 1")).await?;
-    ensure!(
-        listed.contains(&suspect) && !listed.contains("crm=1"),
-        "{listed}"
-    );
+    ensure!(listed.contains(&suspect) && !listed.contains("crm=1"), "{listed}");
     ensure!(count(&cli, "--batch 1 --batch 2").await? == 41);
     ensure!(cli.json(&words("batch start resume --batch 2")).await?["count"] == 40);
 
@@ -115,10 +112,7 @@ async fn the_selection_follows_executions_through_a_merge() -> Result<()> {
     for (batch, id) in [(1, &held), (2, &stopped)] {
         let line = format!("execution list --batch {batch}");
         let listed = cli.ends(0, &words(&line)).await?;
-        ensure!(
-            listed.contains(id) && !listed.contains(&untouched),
-            "{listed}"
-        );
+        ensure!(listed.contains(id) && !listed.contains(&untouched), "{listed}");
         ensure!(count(&cli, &format!("--batch {batch}")).await? == 1);
     }
     ensure!(run(&cli, "resume --batch 1 --customer crm=1").await? == json!([1, 1, 0, 0]));

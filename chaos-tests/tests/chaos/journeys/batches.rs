@@ -62,14 +62,8 @@ pub async fn count(cli: &Cli, filter: &str) -> Result<Value> {
 
 /// Starts moving all trials to `reminded`. Each move is a new visit, so a repetition would show.
 async fn remind_all(client: &Client, rate: u32) -> Result<u64> {
-    let operation = Operation::Override(Override {
-        to: "reminded".into(),
-        run_actions: false,
-    });
-    let filter = wire::ExecutionFilter {
-        journeys: vec!["trial".into()],
-        ..Default::default()
-    };
+    let operation = Operation::Override(Override { to: "reminded".into(), run_actions: false });
+    let filter = wire::ExecutionFilter { journeys: vec!["trial".into()], ..Default::default() };
     let spec = BatchSpec::new(operation, filter).with_rate(rate);
     let command = Command::new("ann", "test");
     let started = client.start_batch(&spec, &command).await?;
@@ -181,10 +175,7 @@ async fn each_operation_applies_to_the_executions_that_match() -> Result<()> {
         stages: [("reminded".to_owned(), "nudged".to_owned())].into(),
         ..Default::default()
     });
-    let trials = wire::ExecutionFilter {
-        journeys: vec!["trial".into()],
-        ..Default::default()
-    };
+    let trials = wire::ExecutionFilter { journeys: vec!["trial".into()], ..Default::default() };
     let (spec, command) = (BatchSpec::new(migrate, trials), Command::new("ann", "fix"));
     let started = client.start_batch(&spec, &command).await?;
     let number = started.batch.context("a batch")?.number;
@@ -195,10 +186,7 @@ async fn each_operation_applies_to_the_executions_that_match() -> Result<()> {
     let visitor = who("visitor=v0");
     client.erase_customer(&visitor, &erase, options).await?;
     let erased = results(&client, 1).await?;
-    ensure!(
-        erased.len() == 1 && erased[0].customer.is_none(),
-        "{erased:?}"
-    );
+    ensure!(erased.len() == 1 && erased[0].customer.is_none(), "{erased:?}");
     Ok(())
 }
 
@@ -208,16 +196,12 @@ async fn a_signal_that_the_journey_drops_is_reported_as_refused() -> Result<()> 
     let (client, cli) = (server.client()?, server.commands());
     publish(&client, TRIAL).await?;
     enter(&client, 0..2).await?;
-    cli.ends(0, &words("journey deactivate trial --mode drop"))
-        .await?;
+    cli.ends(0, &words("journey deactivate trial --mode drop")).await?;
     let start = "batch start signal shop.paid --journey trial --reason test --yes --wait";
     cli.ends(1, &words(start)).await?;
     let results = results(&client, 1).await?;
     let is_refused = |result: &wire::BatchResult| result.outcome() == wire::BatchOutcome::Refused;
-    ensure!(
-        results.len() == 2 && results.iter().all(is_refused),
-        "{results:?}"
-    );
+    ensure!(results.len() == 2 && results.iter().all(is_refused), "{results:?}");
     Ok(())
 }
 
@@ -281,10 +265,7 @@ async fn a_batch_can_be_paused_and_cancelled_and_takes_no_later_entrants() -> Re
     let pending = results(&client, number).await?;
     let last = pending.last().context("a result")?;
     ensure!(last.outcome() == BatchOutcome::Pending);
-    let (ended, stop) = (
-        ExecutionRef::Id(last.execution.clone()),
-        Command::new("ann", "test"),
-    );
+    let (ended, stop) = (ExecutionRef::Id(last.execution.clone()), Command::new("ann", "test"));
     client.stop(&ended, None, &stop).await?;
 
     // Delete the checkpoints, so that the batch's selection must be rebuilt from history and the log.
@@ -294,15 +275,9 @@ async fn a_batch_can_be_paused_and_cancelled_and_takes_no_later_entrants() -> Re
     ensure!(client.batch(number).await?.state() == BatchState::Paused);
     cli.ends(0, &words("batch resume 1 --rate 1000")).await?;
     let batch = cli.json(&words("batch show 1 --wait")).await?;
-    ensure!(
-        batch["done"] == 99 && batch["reasons"][0]["reason"] == "it has ended",
-        "{batch}"
-    );
+    ensure!(batch["done"] == 99 && batch["reasons"][0]["reason"] == "it has ended", "{batch}");
     check_reminded(&client, number, &ids).await?;
-    says(
-        &cli.ends(1, &words("batch pause 1")).await?,
-        "already ended",
-    )?;
+    says(&cli.ends(1, &words("batch pause 1")).await?, "already ended")?;
 
     let slow = words("batch start stop --journey trial --version 1 --rate 2 --reason test --yes");
     cli.ends(0, &slow).await?;
@@ -312,19 +287,10 @@ async fn a_batch_can_be_paused_and_cancelled_and_takes_no_later_entrants() -> Re
     let batch = client.batch(2).await?;
     let cancelled = batch.counts.unwrap_or_default().cancelled;
     ids.extend(late);
-    ensure!(
-        batch.state() == BatchState::Cancelled && cancelled > 0,
-        "{batch:?}"
-    );
-    ensure!(
-        done(&batch) + cancelled == ids.len() as u64 - 1,
-        "{batch:?}"
-    );
+    ensure!(batch.state() == BatchState::Cancelled && cancelled > 0, "{batch:?}");
+    ensure!(done(&batch) + cancelled == ids.len() as u64 - 1, "{batch:?}");
     ensure!(count(&cli, "--status active").await? == cancelled);
-    says(
-        &cli.ends(1, &words("batch resume 2")).await?,
-        "was cancelled",
-    )?;
+    says(&cli.ends(1, &words("batch resume 2")).await?, "was cancelled")?;
     Ok(())
 }
 
@@ -396,10 +362,7 @@ async fn a_restored_batch_is_paused_and_then_continues() -> Result<()> {
     client.cluster_begin_restored("test").await?;
     let batches = client.batches().await?;
     let states: Vec<BatchState> = batches.iter().map(wire::Batch::state).collect();
-    ensure!(
-        states == [BatchState::Paused, BatchState::Completed],
-        "{batches:?}"
-    );
+    ensure!(states == [BatchState::Paused, BatchState::Completed], "{batches:?}");
     says(&batches[0].note, "restored")?;
     client.resume_batch(number, 1_000, "ann").await?;
     ensure!(done(&client.wait_for_batch(number).await?) == 200);
@@ -414,10 +377,9 @@ async fn a_batch_needs_the_permissions_of_its_operation() -> Result<()> {
     enter(&admin, 0..40).await?;
     let permissions = ["executions.read", "executions.act"];
     let agent = guarded.token_with("default", &permissions).await?;
-    for (operation, lacking) in [
-        ("override --to paid", "executions.override"),
-        ("signal shop.paid", "signals.send"),
-    ] {
+    for (operation, lacking) in
+        [("override --to paid", "executions.override"), ("signal shop.paid", "signals.send")]
+    {
         let line = format!("batch start {operation} --reason test --yes");
         says(&guarded.ends(&agent, 1, &words(&line)).await?, lacking)?;
     }

@@ -35,10 +35,7 @@ async fn problems_and_transitions_have_codes() -> Result<()> {
 
     let unbounded = JOURNEY.replace(", within: 1d", "");
     let problems = client.validate(unbounded.as_str()).await?.problems;
-    ensure!(
-        problems.iter().any(|p| p.missing_keys == ["within"]),
-        "{problems:?}"
-    );
+    ensure!(problems.iter().any(|p| p.missing_keys == ["within"]), "{problems:?}");
 
     publish(&client, JOURNEY).await?;
     let ann = customer("ann");

@@ -36,10 +36,7 @@ async fn begun(names: &[&str]) -> Result<(Server, Client)> {
 }
 
 fn command(id: &str) -> Command {
-    Command {
-        id: id.into(),
-        ..Command::new("ann", "the customer called")
-    }
+    Command { id: id.into(), ..Command::new("ann", "the customer called") }
 }
 
 /// The definition paths of an execution's actions, such as `stage/one/enter/0`, in order.
@@ -60,59 +57,31 @@ async fn an_override_applies_once_and_only_to_the_expected_visit() -> Result<()>
     let (bare, full) = (customer("bare"), customer("full"));
     let there = latest(&bare, "hand");
 
-    let late = Command {
-        expected_visit: Some(7),
-        ..command("late")
-    };
+    let late = Command { expected_visit: Some(7), ..command("late") };
     let error = client.override_(&there, "two", false, &late).await;
     let error = error.err().context("visit 7 is not there")?;
-    ensure!(
-        error.code() == Code::Conflict && error.message().contains("visit 1"),
-        "{error:?}"
-    );
-    let error = client
-        .override_(&there, "tow", false, &command("wrong"))
-        .await;
+    ensure!(error.code() == Code::Conflict && error.message().contains("visit 1"), "{error:?}");
+    let error = client.override_(&there, "tow", false, &command("wrong")).await;
     let error = error.err().context("there is no stage tow")?;
     ensure!(error.message().contains("did you mean `two`?"), "{error}");
-    ensure!(
-        execution(&client, &bare, "hand").await?.visit == 1,
-        "nothing was half done"
-    );
+    ensure!(execution(&client, &bare, "hand").await?.visit == 1, "nothing was half done");
 
-    let given = Command {
-        expected_visit: Some(1),
-        ..command("move")
-    };
+    let given = Command { expected_visit: Some(1), ..command("move") };
     let done = client.override_(&there, "two", false, &given).await?;
-    ensure!(
-        !done.duplicate
-            && done
-                .execution
-                .is_some_and(|e| e.stage == "two" && e.visit == 2)
-    );
+    ensure!(!done.duplicate && done.execution.is_some_and(|e| e.stage == "two" && e.visit == 2));
     let again = client.override_(&there, "two", false, &given).await?;
     ensure!(again.duplicate && again.execution.is_some_and(|e| e.visit == 2));
     ensure!(
         actions(&client, &bare).await?
-            == [
-                "stage/one/enter/0",
-                "stage/one/leave/0",
-                "stage/two/enter/0"
-            ],
+            == ["stage/one/enter/0", "stage/one/leave/0", "stage/two/enter/0"],
         "leaving and entering actions, not the transition's: {:?}",
         actions(&client, &bare).await?
     );
 
-    let with = client
-        .override_(&latest(&full, "hand"), "two", true, &command("with"))
-        .await?;
+    let with = client.override_(&latest(&full, "hand"), "two", true, &command("with")).await?;
     ensure!(with.execution.is_some_and(|e| e.stage == "two"));
     let did = actions(&client, &full).await?;
-    ensure!(
-        did.iter().any(|p| p.contains("/transition/0/do/")),
-        "the transition's too: {did:?}"
-    );
+    ensure!(did.iter().any(|p| p.contains("/transition/0/do/")), "the transition's too: {did:?}");
 
     server.crash().await?;
     let again = client.override_(&there, "two", false, &given).await?;
@@ -130,10 +99,7 @@ async fn an_override_applies_once_and_only_to_the_expected_visit() -> Result<()>
     ensure!(who.actor == "ann" && who.reason == "the customer called");
     ensure!(client.report("hand", None).await?.overrides == 2);
     let seen = happened(&client, "hand").await?;
-    ensure!(
-        seen["(moved by hand)"]["events"] == 2 && seen["one"]["events"] == 2,
-        "{seen}"
-    );
+    ensure!(seen["(moved by hand)"]["events"] == 2 && seen["one"]["events"] == 2, "{seen}");
     applied_at_most_once(&client, &[bare, full]).await
 }
 
@@ -146,49 +112,30 @@ async fn while_held_signals_wait_and_are_released_in_order_over_a_kill() -> Resu
     // The execution reaches its end only if these signals are processed in this order.
     for (n, kind) in ["a.up", "a.on", "a.nothing", "a.end"].iter().enumerate() {
         let receipt = send(&client, signal(kind, &ann, &format!("w{n}"))).await?;
-        let fates: Vec<_> = receipt
-            .parts
-            .iter()
-            .filter_map(|p| p.fate.clone())
-            .collect();
+        let fates: Vec<_> = receipt.parts.iter().filter_map(|p| p.fate.clone()).collect();
         ensure!(fates == [Fate::Held], "{kind}: {fates:?}");
     }
     let held = execution(&client, &ann, "hand").await?;
-    ensure!(
-        held.status() == Status::Held && held.stage == "one" && held.waiting == 4,
-        "{held:?}"
-    );
+    ensure!(held.status() == Status::Held && held.stage == "one" && held.waiting == 4, "{held:?}");
     server.crash().await?;
     let held = execution(&client, &ann, "hand").await?;
-    ensure!(
-        held.status() == Status::Held && held.waiting == 4,
-        "after a kill: {held:?}"
-    );
+    ensure!(held.status() == Status::Held && held.waiting == 4, "after a kill: {held:?}");
     let twice = client.hold(&there, &command("hold again")).await;
     ensure!(
-        twice
-            .as_ref()
-            .is_err_and(|e| e.message().contains("already held by ann")),
+        twice.as_ref().is_err_and(|e| e.message().contains("already held by ann")),
         "{twice:?}"
     );
     let known = client.hold(&there, &command("hold")).await?;
-    ensure!(
-        known.duplicate && !known.content_differs,
-        "the first hold is known: {known:?}"
-    );
+    ensure!(known.duplicate && !known.content_differs, "the first hold is known: {known:?}");
     let other = client.resume(&there, &command("hold")).await?;
-    ensure!(
-        other.duplicate && other.content_differs,
-        "an id is of one command: {other:?}"
-    );
+    ensure!(other.duplicate && other.content_differs, "an id is of one command: {other:?}");
     let still = other.execution.map(|e| e.status());
     ensure!(still == Some(Status::Held), "{still:?}");
 
     client.resume(&there, &command("resume")).await?;
-    let ended = until_execution(&client, &ann, "hand", "has ended", |e| {
-        e.status() == Status::Completed
-    })
-    .await?;
+    let ended =
+        until_execution(&client, &ann, "hand", "has ended", |e| e.status() == Status::Completed)
+            .await?;
     ensure!(ended.waiting == 0 && ended.outcome.as_deref() == Some("done"));
     let went = stages(&timeline(&client, &ann, "hand").await?);
     ensure!(went == ["one", "two", "three", "end"], "{went:?}");
@@ -206,18 +153,9 @@ async fn a_stopped_execution_stays_stopped() -> Result<()> {
     let (mut server, client) = begun(&["ann", "bob"]).await?;
     let (ann, bob) = (customer("ann"), customer("bob"));
     let there = latest(&ann, "hand");
-    let error = client
-        .stop(&there, Some("Not A Slug"), &command("bad"))
-        .await;
-    ensure!(
-        error
-            .as_ref()
-            .is_err_and(|e| e.message().contains("not a valid name")),
-        "{error:?}"
-    );
-    client
-        .stop(&there, Some("gave_up"), &command("stop"))
-        .await?;
+    let error = client.stop(&there, Some("Not A Slug"), &command("bad")).await;
+    ensure!(error.as_ref().is_err_and(|e| e.message().contains("not a valid name")), "{error:?}");
+    client.stop(&there, Some("gave_up"), &command("stop")).await?;
     server.crash().await?;
     let stopped = execution(&client, &ann, "hand").await?;
     ensure!(
@@ -227,19 +165,11 @@ async fn a_stopped_execution_stays_stopped() -> Result<()> {
     let receipt = send(&client, signal("a.up", &ann, "up")).await?;
     ensure!(receipt.word() == "ended", "{receipt:?}");
     let error = client.resume(&there, &command("resume")).await;
-    ensure!(
-        error.as_ref().is_err_and(|e| e.code() == Code::Conflict),
-        "{error:?}"
-    );
+    ensure!(error.as_ref().is_err_and(|e| e.code() == Code::Conflict), "{error:?}");
     // Stopping an execution does not run its stage's exit actions, and does not affect other customers.
     ensure!(actions(&client, &ann).await? == ["stage/one/enter/0"]);
     ensure!(execution(&client, &bob, "hand").await?.status() == Status::Active);
-    let unknown = client
-        .hold(&latest(&customer("unknown"), "hand"), &command("x"))
-        .await;
-    ensure!(
-        unknown.as_ref().is_err_and(|e| e.is_not_found()),
-        "{unknown:?}"
-    );
+    let unknown = client.hold(&latest(&customer("unknown"), "hand"), &command("x")).await;
+    ensure!(unknown.as_ref().is_err_and(|e| e.is_not_found()), "{unknown:?}");
     Ok(())
 }

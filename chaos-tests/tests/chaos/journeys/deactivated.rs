@@ -46,11 +46,7 @@ async fn begun(names: &[&str]) -> Result<(Server, Client)> {
 }
 
 fn ann_in_steps() -> ExecutionRef {
-    ExecutionRef::Latest {
-        customer: customer("ann"),
-        journey: "steps".to_owned(),
-        instance: None,
-    }
+    ExecutionRef::Latest { customer: customer("ann"), journey: "steps".to_owned(), instance: None }
 }
 
 fn fate(receipt: &Receipt) -> String {
@@ -62,16 +58,11 @@ fn fate(receipt: &Receipt) -> String {
 async fn held_signals_and_timers_wait_and_are_taken_in_order() -> Result<()> {
     let (mut server, client) = begun(&["ann", "bob"]).await?;
     let (ann, bob) = (customer("ann"), customer("bob"));
-    let info = client
-        .deactivate("steps", Deactivation::Hold, "story")
-        .await?;
+    let info = client.deactivate("steps", Deactivation::Hold, "story").await?;
     ensure!(info.state() == JourneyState::Held);
     ensure!(fate(&send(&client, signal("a.up", &ann, "up")).await?) == "held");
     let refused = fate(&send(&client, signal("a.start", &customer("new"), "start")).await?);
-    ensure!(
-        refused.contains("refused: the journey is held"),
-        "{refused}"
-    );
+    ensure!(refused.contains("refused: the journey is held"), "{refused}");
     // The refused entry is recorded in the customer's timeline, although they have no execution.
     let kept = records(&client, &customer("new")).await?;
     ensure!(kept.len() == 1, "the refusal is on record: {kept:?}");
@@ -113,9 +104,7 @@ async fn held_signals_and_timers_wait_and_are_taken_in_order() -> Result<()> {
 async fn dropped_signals_are_gone_and_timers_wait() -> Result<()> {
     let (mut server, client) = begun(&["ann"]).await?;
     let ann = customer("ann");
-    client
-        .deactivate("steps", Deactivation::Drop, "story")
-        .await?;
+    client.deactivate("steps", Deactivation::Drop, "story").await?;
     server.crash().await?;
     server.faults()?.skip(Duration::from_hours(1))?;
     let dropped = fate(&send(&client, signal("a.up", &ann, "up")).await?);
@@ -151,9 +140,7 @@ async fn dropped_activity_restarts_idle(server: &Server, client: &Client) -> Res
     emit("app.created", "used", "user").await?;
     emit("app.created", "unused", "user").await?;
     let before = (due("used").await?, due("unused").await?);
-    client
-        .deactivate("projects", Deactivation::Drop, "story")
-        .await?;
+    client.deactivate("projects", Deactivation::Drop, "story").await?;
     says(&emit("app.edited", "used", "user").await?, "drops signals")?;
     says(&emit("app.edited", "unused", "bot").await?, "drops signals")?;
     client.activate("projects", "story").await?;
@@ -166,9 +153,7 @@ async fn dropped_activity_restarts_idle(server: &Server, client: &Client) -> Res
 async fn draining_finishes_active_executions_and_refuses_new_ones() -> Result<()> {
     let (mut server, client) = begun(&["ann"]).await?;
     let ann = customer("ann");
-    client
-        .deactivate("steps", Deactivation::Drain, "story")
-        .await?;
+    client.deactivate("steps", Deactivation::Drain, "story").await?;
     server.crash().await?;
     let closed = fate(&send(&client, signal("a.start", &customer("new"), "start")).await?);
     ensure!(closed.contains("draining"), "{closed}");
@@ -178,13 +163,7 @@ async fn draining_finishes_active_executions_and_refuses_new_ones() -> Result<()
     send(&client, signal("a.end", &ann, "end")).await?;
     let ended = execution(&client, &ann, "steps").await?;
     ensure!(ended.status() == Status::Completed, "{ended:?}");
-    ensure!(
-        client
-            .journey("steps", None)
-            .await?
-            .journey
-            .is_some_and(|j| j.active == 0)
-    );
+    ensure!(client.journey("steps", None).await?.journey.is_some_and(|j| j.active == 0));
     Ok(())
 }
 
@@ -199,10 +178,7 @@ async fn a_journey_that_nobody_is_in_is_deleted_until_it_is_published_again() ->
     let Err(refused) = client.delete_journey("steps", None, "story").await else {
         bail!("a journey was deleted with somebody in it");
     };
-    ensure!(
-        refused.to_string().contains("steps still has 1 active"),
-        "{refused}"
-    );
+    ensure!(refused.to_string().contains("steps still has 1 active"), "{refused}");
     send(&client, signal("a.up", &ann, "up")).await?;
     send(&client, signal("a.end", &ann, "end")).await?;
     client.delete_journey("steps", None, "story").await?;
@@ -266,10 +242,7 @@ async fn a_journey_that_somebody_enters_while_it_is_deleted_stays_live() -> Resu
             refused += 1;
             let journeys = client.journeys().await?;
             let state = journeys.first().map(|journey| journey.state());
-            ensure!(
-                state == Some(JourneyState::Active),
-                "round {round}: {state:?}"
-            );
+            ensure!(state == Some(JourneyState::Active), "round {round}: {state:?}");
         }
         for kind in ["a.up", "a.end"] {
             send(&client, signal(kind, &who, kind)).await?;
@@ -285,9 +258,7 @@ async fn a_pause_keeps_entries_and_a_hold_counts_those_it_refuses() -> Result<()
     let cli = server.commands();
     let run = async |line: &str| cli.json(&Vec::from_iter(line.split(' '))).await;
     let sent = async |kind: &str, name: &str| {
-        anyhow::Ok(fate(
-            &send(&client, signal(kind, &customer(name), kind)).await?,
-        ))
+        anyhow::Ok(fate(&send(&client, signal(kind, &customer(name), kind)).await?))
     };
     let nobody_waits = async || {
         until("nobody waits", Duration::from_secs(20), async || {
@@ -296,19 +267,12 @@ async fn a_pause_keeps_entries_and_a_hold_counts_those_it_refuses() -> Result<()
         .await
     };
     run("journey deactivate steps --mode pause").await?;
-    for (kind, name) in [
-        ("a.start", "ann"),
-        ("a.up", "ann"),
-        ("a.start", "bob"),
-        ("a.start", "eve"),
-    ] {
+    for (kind, name) in
+        [("a.start", "ann"), ("a.up", "ann"), ("a.start", "bob"), ("a.start", "eve")]
+    {
         ensure!(sent(kind, name).await? == "held");
     }
-    run(&format!(
-        "customer erase {} --yes --reason test",
-        customer("eve")
-    ))
-    .await?;
+    run(&format!("customer erase {} --yes --reason test", customer("eve"))).await?;
     server.crash().await?;
     ensure!(sent("a.start", "bob").await? == "held");
     let shown = run(&format!("customer show {}", customer("bob"))).await?;
@@ -316,10 +280,7 @@ async fn a_pause_keeps_entries_and_a_hold_counts_those_it_refuses() -> Result<()
     ensure!(client.delete_journey("steps", None, "test").await.is_err());
     publish(&client, &JOURNEY.replace("1h", "2h")).await?;
     let activated = run("journey activate steps").await?;
-    ensure!(
-        activated["waited"] == 2 && activated["refused"] == 0,
-        "{activated}"
-    );
+    ensure!(activated["waited"] == 2 && activated["refused"] == 0, "{activated}");
     nobody_waits().await?;
     for (name, stage) in [("ann", "two"), ("bob", "one")] {
         until_execution(&client, &customer(name), "steps", "enters", |e| {
@@ -334,10 +295,7 @@ async fn a_pause_keeps_entries_and_a_hold_counts_those_it_refuses() -> Result<()
         run("journey deactivate steps --mode hold").await?;
         says(&sent("a.start", refused).await?, "--mode pause")?;
         let activated = run("journey activate steps --discard-entries").await?;
-        ensure!(
-            activated["waited"] == 1 && activated["refused"] == 1,
-            "{activated}"
-        );
+        ensure!(activated["waited"] == 1 && activated["refused"] == 1, "{activated}");
         nobody_waits().await?;
         ensure!(client.journeys().await?[0].active == 2);
     }
@@ -366,12 +324,7 @@ stages:
     let until_counts = async |expected: (u64, u64)| {
         until("the runs get there", Duration::from_secs(40), async || {
             let started = client.report("carts", None).await?.started;
-            let active = client
-                .journeys()
-                .await?
-                .iter()
-                .map(|j| j.active)
-                .sum::<u64>();
+            let active = client.journeys().await?.iter().map(|j| j.active).sum::<u64>();
             Ok(((started, active) == expected).then_some(()))
         })
         .await
@@ -380,10 +333,7 @@ stages:
     server.crash().await?;
     server.faults()?.skip(Duration::from_hours(1))?;
     until_counts((2, 1)).await?;
-    until_execution(&client, &ann, "carts", "stays unpaid", |e| {
-        e.stage == "open"
-    })
-    .await?;
+    until_execution(&client, &ann, "carts", "stays unpaid", |e| e.stage == "open").await?;
     Ok(())
 }
 
@@ -398,9 +348,7 @@ stages:
     let shop = Shop::open(Setup::default().with_faults()).await?;
     // The second journey keeps running, and shows when the timers have come due.
     publish(&shop.client, CART).await?;
-    let clock = CART
-        .replace("journey: cart", "journey: clock")
-        .replace("Reminder", "Due");
+    let clock = CART.replace("journey: cart", "journey: clock").replace("Reminder", "Due");
     publish(&shop.client, &clock).await?;
     for who in ["buyer", "idler"] {
         shop.start("cart.opened", who).await?;

@@ -68,14 +68,7 @@ async fn caps_are_exact_across_nodes_restarts_and_versions() -> Result<()> {
         cluster.whole(3).await?;
     }
     ensure!(rest == [0, 12, 43], "{rest:?}");
-    let why = [
-        "execution",
-        "why",
-        "--journey",
-        "launch",
-        "--customer",
-        "id=c65",
-    ];
+    let why = ["execution", "why", "--journey", "launch", "--customer", "id=c65"];
     let why = cli.ends(1, &why).await?;
     says(&why, "refused the signal `web.joined`")?;
     says(&why, "entry rule 2 is full (`at_most: 20`)")?;
@@ -93,10 +86,7 @@ async fn caps_are_exact_across_nodes_restarts_and_versions() -> Result<()> {
         { "place": "entry/0", "at_most": 7, "taken": 7 },
         { "place": "entry/1", "at_most": 23, "taken": 23 },
     ]);
-    ensure!(
-        report["started"] == 30 && report["entry_caps"] == caps,
-        "{report}"
-    );
+    ensure!(report["started"] == 30 && report["entry_caps"] == caps, "{report}");
     ensure!(report["messages"][0]["skipped_no_relay"] == 23, "{report}");
     cluster.verify().await?;
 
@@ -144,12 +134,9 @@ async fn happened_sees_signals_from_before_the_journey_was_published() -> Result
     // Now that a journey uses this signal type, it is stored even without an attribute.
     send(&client, signal("shop.bought", &customer("new"), "bought")).await?;
 
-    for (who, stage) in [
-        ("recent", "loyal"),
-        ("evicted", "loyal"),
-        ("new", "loyal"),
-        ("never", "visiting"),
-    ] {
+    for (who, stage) in
+        [("recent", "loyal"), ("evicted", "loyal"), ("new", "loyal"), ("never", "visiting")]
+    {
         let visit = signal("shop.visited", &customer(who), "visit");
         send(&client, visit.attributes(&json!({ "plan": "gold" }))?).await?;
         let found = execution(&client, &customer(who), "offer").await?;
@@ -157,22 +144,12 @@ async fn happened_sees_signals_from_before_the_journey_was_published() -> Result
     }
 
     let cli = server.commands();
-    let why = [
-        "execution",
-        "why",
-        "--journey",
-        "offer",
-        "--customer",
-        "id=never",
-    ];
+    let why = ["execution", "why", "--journey", "offer", "--customer", "id=never"];
     let text = cli.ends(0, &why).await?;
     says(&text, "does not hold (has never happened)")?;
     says(&text, "does not hold (is `gold`, expected `Gold`)")?;
     let condition = &cli.json(&why).await?["ways"][1]["conditions"][0];
-    ensure!(
-        condition["actual"] == "gold" && condition["expected"] == "Gold",
-        "{condition}"
-    );
+    ensure!(condition["actual"] == "gold" && condition["expected"] == "Gold", "{condition}");
     Ok(())
 }
 
@@ -181,11 +158,7 @@ async fn moves_that_an_earlier_release_did_not_count_by_transition_are_reported(
     let server = start_on_kept("2026-11-22").await?;
     let client = server.client()?;
     let before = client.report("aufnahme", None).await?;
-    let flows: Vec<_> = before
-        .flows
-        .iter()
-        .map(|f| (f.count, f.uncounted))
-        .collect();
+    let flows: Vec<_> = before.flows.iter().map(|f| (f.count, f.uncounted)).collect();
     ensure!(flows == [(2, 1), (1, 1)], "{before:?}");
     let finish = ["cluster", "upgrade", "--finish"];
     server.commands().ends(0, &finish).await?;

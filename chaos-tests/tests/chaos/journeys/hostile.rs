@@ -18,9 +18,7 @@ fn cases() -> Vec<(String, u32, &'static str)> {
     };
     let when = |expression: String| {
         let quoted = serde_json::Value::from(expression);
-        stage(&format!(
-            "transitions: [{{ to: y, on: c.d, when: {quoted} }}]"
-        ))
+        stage(&format!("transitions: [{{ to: y, on: c.d, when: {quoted} }}]"))
     };
     let laughs: String = (1..12)
         .map(|n| {
@@ -34,75 +32,32 @@ fn cases() -> Vec<(String, u32, &'static str)> {
         ("journey: j\n\tstages: []".into(), 0, "cannot be read"),
         (format!("l0: &l0 lol\n{laughs}"), 1, "anchors"),
         ("a: &a [*a]\n".into(), 1, "anchors"),
-        (
-            "journey: j\n---\njourney: k\n".into(),
-            2,
-            "several YAML documents",
-        ),
-        (
-            "journey: !!python/object:os.system x".into(),
-            1,
-            "cannot be read",
-        ),
-        (
-            format!("journey: {}", "[".repeat(200_000)),
-            1,
-            "deeper than 64",
-        ),
-        (
-            format!("{}1{}", "{\"a\":".repeat(50_000), "}".repeat(50_000)),
-            1,
-            "deeper than 64",
-        ),
+        ("journey: j\n---\njourney: k\n".into(), 2, "several YAML documents"),
+        ("journey: !!python/object:os.system x".into(), 1, "cannot be read"),
+        (format!("journey: {}", "[".repeat(200_000)), 1, "deeper than 64"),
+        (format!("{}1{}", "{\"a\":".repeat(50_000), "}".repeat(50_000)), 1, "deeper than 64"),
         (
             format!("journey: j\ntitle: {}\n", "x".repeat((1 << 20) + 1)),
             0,
             "the limit for a journey",
         ),
         (format!("journey: j\n{}", "- ".repeat(300_000)), 0, ""),
-        (
-            "journey: Not A Slug\nstages: [{ stage: x, end: y }]".into(),
-            1,
-            "name",
-        ),
+        ("journey: Not A Slug\nstages: [{ stage: x, end: y }]".into(), 1, "name"),
         (
             "tilte: x\njourney: j\nstages: [{ stage: x, end: y }]".into(),
             1,
             "is not a valid key for a journey",
         ),
-        (
-            stage("transitions: [{ to: nowhere, on: c.d }]"),
-            5,
-            "no stage `nowhere`",
-        ),
-        (
-            stage("transitions: [{ to: y, on: signal.x }]"),
-            5,
-            "cannot be a signal type",
-        ),
-        (
-            stage("transitions: [{ to: y, after: soon }]"),
-            5,
-            "not a valid duration",
-        ),
-        (
-            stage("transitions: [{ to: y, on: c.d, after: 3d }]"),
-            5,
-            "at most one trigger",
-        ),
+        (stage("transitions: [{ to: nowhere, on: c.d }]"), 5, "no stage `nowhere`"),
+        (stage("transitions: [{ to: y, on: signal.x }]"), 5, "cannot be a signal type"),
+        (stage("transitions: [{ to: y, after: soon }]"), 5, "not a valid duration"),
+        (stage("transitions: [{ to: y, on: c.d, after: 3d }]"), 5, "at most one trigger"),
         (
             stage("enter: [{ webhook: { to: nobody } }]\n    transitions: [{ to: y, on: c.d }]"),
             5,
             "no endpoint `nobody`",
         ),
-        (
-            stage(&format!(
-                "transitions: [{}]",
-                vec!["{ to: y, on: c.d }"; 65].join(", ")
-            )),
-            4,
-            "64",
-        ),
+        (stage(&format!("transitions: [{}]", vec!["{ to: y, on: c.d }"; 65].join(", "))), 4, "64"),
         (
             format!(
                 "{AROUND}{}  - {{ stage: z, end: done }}\n",
@@ -117,11 +72,7 @@ fn cases() -> Vec<(String, u32, &'static str)> {
         ),
         (when("x +".into()), 5, "not a valid expression"),
         (when("(".repeat(2_000)), 5, ""),
-        (
-            when(format!("{}1{}", "(".repeat(1_500), ")".repeat(1_500))),
-            5,
-            "",
-        ),
+        (when(format!("{}1{}", "(".repeat(1_500), ")".repeat(1_500))), 5, ""),
         (when(vec!["1"; 20_000].join(" + ")), 5, ""),
         (when(vec!["A.b.c == 1"; 300].join(" && ")), 5, ""),
         (when(format!("A.b.c == \"{}\"", "x".repeat(70_000))), 5, ""),
@@ -134,11 +85,7 @@ fn cases() -> Vec<(String, u32, &'static str)> {
             "",
         ),
         (when(format!("{}true", "!".repeat(5_000))), 5, ""),
-        (
-            when("signal.data.x.matches('(a*)*b{1000}{1000}')".into()),
-            5,
-            "",
-        ),
+        (when("signal.data.x.matches('(a*)*b{1000}{1000}')".into()), 5, ""),
         (when("\u{0}".into()), 5, ""),
     ]
 }
@@ -151,24 +98,14 @@ async fn refused(client: &Client, text: &str, line: u32, says: &str) -> Result<(
         Err(error) => error,
     };
     // The limit is generous because a debug build is about twenty times slower than a release build.
-    ensure!(
-        begun.elapsed() < Duration::from_secs(15),
-        "it took {:?}",
-        begun.elapsed()
-    );
+    ensure!(begun.elapsed() < Duration::from_secs(15), "it took {:?}", begun.elapsed());
     ensure!(error.code() == Code::Invalid, "{error:?}");
-    ensure!(
-        error.to_string().len() < 10_000,
-        "an answer too long to read"
-    );
+    ensure!(error.to_string().len() < 10_000, "an answer too long to read");
     let mut there = false;
     for violation in error.violations() {
         // The field has the form `text:LINE:COLUMN: path`. The last violation may instead say how many were omitted.
         let Some(place) = violation.field.strip_prefix("text:") else {
-            ensure!(
-                violation.description.ends_with("more"),
-                "no place: {violation}"
-            );
+            ensure!(violation.description.ends_with("more"), "no place: {violation}");
             continue;
         };
         let mut place = place.split(':');
@@ -183,10 +120,7 @@ async fn refused(client: &Client, text: &str, line: u32, says: &str) -> Result<(
         .problems
         .iter()
         .any(|p| (line == 0 || p.line == line) && p.message.contains(says) && !p.warning);
-    ensure!(
-        !checked.valid && there,
-        "validate says otherwise: {checked:?}"
-    );
+    ensure!(!checked.valid && there, "validate says otherwise: {checked:?}");
     Ok(())
 }
 
@@ -212,12 +146,7 @@ async fn invalid_journeys_are_refused_with_a_location_and_signals_continue() -> 
     }
     ensure!(wrong.is_empty(), "{}", wrong.join("\n"));
     healthy(&mut server).await?;
-    let names: Vec<String> = client
-        .journeys()
-        .await?
-        .into_iter()
-        .map(|j| j.name)
-        .collect();
+    let names: Vec<String> = client.journeys().await?.into_iter().map(|j| j.name).collect();
     ensure!(names == ["good"], "published: {names:?}");
     ensure!(execution(&client, &ann, "good").await?.visit == cases.len() as u32 + 1);
     Ok(())
@@ -252,10 +181,7 @@ async fn an_infinite_loop_gets_a_warning_and_stops_with_an_incident() -> Result<
     let stopped = execution(&client, &ann, "circle").await?;
     ensure!(stopped.incident.is_some(), "an incident: {stopped:?}");
     let moved = events(&timeline(&client, &ann, "circle").await?);
-    let moves = moved
-        .iter()
-        .filter(|(_, _, w)| matches!(w, What::Moved(_)))
-        .count();
+    let moves = moved.iter().filter(|(_, _, w)| matches!(w, What::Moved(_))).count();
     ensure!(moves == 64, "it went {moves} times round");
     healthy(&mut server).await
 }

@@ -27,10 +27,7 @@ async fn log_in(client: &Client, who: &Identifier, id: &str, before: i64) -> Res
     let timers = execution(client, who, "quiet").await?.timers;
     ensure!(timers.len() == 1, "{timers:?}");
     let due = timers.first().context("a timer")?.due;
-    ensure!(
-        due >= before + PERIOD,
-        "the login did not restart {timers:?}"
-    );
+    ensure!(due >= before + PERIOD, "the login did not restart {timers:?}");
     Ok(due)
 }
 
@@ -128,12 +125,9 @@ async fn an_import_counts_earlier_logins_up_to_their_first_gap() -> Result<()> {
 
     let mut rows = "time,type,who\n".to_owned();
     for name in ["evicted", "regular", "absent"] {
-        for (kind, days) in [
-            ("app.other", 61),
-            ("app.signup", 60),
-            ("app.login", 50),
-            ("app.login", 40),
-        ] {
+        for (kind, days) in
+            [("app.other", 61), ("app.signup", 60), ("app.login", 50), ("app.login", 40)]
+        {
             writeln!(rows, "{},{kind},{name}", ago(days)?)?;
         }
     }
@@ -164,16 +158,12 @@ async fn a_hold_after_a_restore_lets_resent_activity_count() -> Result<()> {
     publish(&client, JOURNEY).await?;
     send(&client, signal("app.signup", &ann, "0")).await?;
     let due = log_in(&client, &ann, "1", now()).await?;
-    server
-        .commands()
-        .ends(0, &["backup", "now", "--to", &place])
-        .await?;
+    server.commands().ends(0, &["backup", "now", "--to", &place]).await?;
     drop(server);
 
     let (copy, _) = restored(&place, Setup::default().with_faults()).await?;
     let (client, cli) = (copy.client()?, copy.commands());
-    cli.ends(0, &["journey", "deactivate", "quiet", "--mode", "hold"])
-        .await?;
+    cli.ends(0, &["journey", "deactivate", "quiet", "--mode", "hold"]).await?;
     cli.ends(0, &["cluster", "begin-restored"]).await?;
     copy.faults()?.skip_to(due)?;
     until_execution(&client, &ann, "quiet", "has an overdue timer", |e| {

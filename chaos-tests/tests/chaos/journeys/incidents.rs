@@ -37,25 +37,15 @@ async fn the_incident_of_an_ended_execution_is_cleared_for_good() -> Result<()> 
         let command = Command::new("ann", "informed them by phone");
         let cleared = client.clear_incident(one, &command).await?;
         let after = cleared.execution.unwrap_or_default();
-        ensure!(
-            after.incident.is_none() && after.ended_at.is_some(),
-            "{after:?}"
-        );
+        ensure!(after.incident.is_none() && after.ended_at.is_some(), "{after:?}");
         ensure!(client.clear_incident(one, &command).await?.duplicate);
-        let again = client
-            .clear_incident(one, &Command::new("ann", "again"))
-            .await;
+        let again = client.clear_incident(one, &Command::new("ann", "again")).await;
         let refused = again.err().map(|e| e.code());
         ensure!(refused == Some(Code::Conflict), "{refused:?}");
     }
     server.kill()?;
     server.again().await?;
-    let left = server
-        .run(["execution", "list", "--incident", "--json"])
-        .await?;
-    ensure!(
-        left.status.success() && left.stdout.trim_ascii().is_empty(),
-        "{left:?}"
-    );
+    let left = server.run(["execution", "list", "--incident", "--json"]).await?;
+    ensure!(left.status.success() && left.stdout.trim_ascii().is_empty(), "{left:?}");
     Ok(())
 }

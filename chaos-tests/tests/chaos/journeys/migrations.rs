@@ -76,10 +76,7 @@ async fn the_plan_predicts_the_migration_and_a_rollback_reverses_it() -> Result<
     for (name, seats) in [("ann", 2), ("bob", 50), ("cat", 50)] {
         enter(&client, name, seats).await?;
     }
-    let (cat, command) = (
-        latest(&customer("cat"), "trial"),
-        Command::new("ann", "check"),
-    );
+    let (cat, command) = (latest(&customer("cat"), "trial"), Command::new("ann", "check"));
     client.hold(&cat, &command).await?;
     let before = execution(&client, &customer("ann"), "trial").await?;
     publish(&client, SECOND).await?;
@@ -110,32 +107,18 @@ async fn the_plan_predicts_the_migration_and_a_rollback_reverses_it() -> Result<
     let (client, cli) = (server.client()?, server.commands());
     ensure!(positions(&client, &names).await? == ["2 trying", "2 offered", "2 trying"]);
     let report = cli.json(&words("journey report trial --version 2")).await?;
-    ensure!(
-        [&report["active"], &report["migrated_in"]] == [3, 3],
-        "{report}"
-    );
+    ensure!([&report["active"], &report["migrated_in"]] == [3, 3], "{report}");
     let stages = happened(&client, "trial").await?.to_string();
-    ensure!(
-        stages.contains("(migrated)") && !stages.contains("waiting"),
-        "{stages}"
-    );
+    ensure!(stages.contains("(migrated)") && !stages.contains("waiting"), "{stages}");
     let ann = "--customer id=ann --journey trial";
-    let timeline = cli
-        .ends(0, &words(&format!("execution timeline {ann}")))
-        .await?;
-    says(
-        &timeline,
-        "migrated from version 1 (waiting) to version 2 (trying)",
-    )?;
+    let timeline = cli.ends(0, &words(&format!("execution timeline {ann}"))).await?;
+    says(&timeline, "migrated from version 1 (waiting) to version 2 (trying)")?;
     let why = cli.ends(0, &words(&format!("execution why {ann}"))).await?;
     says(&why, "web.trial.seats > 10")?;
     says(&why, "kept from an earlier version")?;
 
     let rollback = format!("journey rollback trial --to 1 --map trying=waiting {run}");
-    says(
-        &cli.ends(1, &words(&rollback)).await?,
-        "`offered` has no counterpart",
-    )?;
+    says(&cli.ends(1, &words(&rollback)).await?, "`offered` has no counterpart")?;
     ensure!(client.journey("trial", None).await?.version == 2);
     let rollback = format!("{rollback} --map offered=waiting");
     cli.ends(0, &words(&rollback)).await?;
@@ -143,8 +126,7 @@ async fn the_plan_predicts_the_migration_and_a_rollback_reverses_it() -> Result<
     ensure!(positions(&client, &names).await? == ["1 waiting"; 3]);
     let after = execution(&client, &customer("ann"), "trial").await?;
     ensure!(after.timers == before.timers, "{before:?} {after:?}");
-    cli.ends(0, &words("journey delete trial --version 2"))
-        .await?;
+    cli.ends(0, &words("journey delete trial --version 2")).await?;
     Ok(())
 }
 
@@ -157,10 +139,7 @@ async fn a_share_migrates_the_same_customers_every_time() -> Result<()> {
         enter(&client, &format!("c{number}"), 1).await?;
     }
     publish(&client, SECOND).await?;
-    let migration = Migration {
-        share: 50,
-        ..first_to_second()
-    };
+    let migration = Migration { share: 50, ..first_to_second() };
     let plan = client.plan_migration("trial", &migration, ExecutionFilter::default());
     let planned = plan.await?.executions;
     ensure!((1..40).contains(&planned), "{planned}");
@@ -190,18 +169,11 @@ async fn a_waiting_email_is_sent_by_the_rules_of_its_own_version() -> Result<()>
     let waiting = until_execution(&client, &ann, "trial", "is retried", was_tried).await?;
     publish(&client, SECOND).await?;
     let (reference, command) = (latest(&ann, "trial"), Command::new("ann", "fix"));
-    client
-        .migrate(&reference, &first_to_second(), &command)
-        .await?;
-    let again = client
-        .migrate(&reference, &first_to_second(), &command)
-        .await?;
+    client.migrate(&reference, &first_to_second(), &command).await?;
+    let again = client.migrate(&reference, &first_to_second(), &command).await?;
     ensure!(again.duplicate, "{again:?}");
     relay.accept_all();
-    let retry = format!(
-        "execution retry {} {} --reason now",
-        waiting.id, waiting.owed[0].number
-    );
+    let retry = format!("execution retry {} {} --reason now", waiting.id, waiting.owed[0].number);
     // Ignore the exit code, because the automatic retry may already have sent the email.
     server.commands().run(words(&retry)).await?;
     until_execution(&client, &ann, "trial", "is settled", |e| e.owed.is_empty()).await?;
@@ -220,21 +192,11 @@ async fn facts_are_filled_from_before_a_merge() -> Result<()> {
     let started = merges::signal("web.trial.started", "1", "visitor=v1");
     let receipt = send(&client, started.data(&json!({ "seats": 50 }))?).await?;
     let id = receipt.parts[0].execution.clone();
-    send(
-        &client,
-        merges::signal("web.login", "2", "visitor=v1 email=ada@example.org"),
-    )
-    .await?;
-    send(
-        &client,
-        merges::signal("web.demo.booked", "3", "email=ada@example.org crm=7"),
-    )
-    .await?;
+    send(&client, merges::signal("web.login", "2", "visitor=v1 email=ada@example.org")).await?;
+    send(&client, merges::signal("web.demo.booked", "3", "email=ada@example.org crm=7")).await?;
     publish(&client, SECOND).await?;
     let (reference, command) = (ExecutionRef::Id(id.clone()), Command::new("ann", "fix"));
-    client
-        .migrate(&reference, &first_to_second(), &command)
-        .await?;
+    client.migrate(&reference, &first_to_second(), &command).await?;
     let found = by_id(&client, &id).await?;
     ensure!(found.stage == "offered" && found.version == 2, "{found:?}");
     ensure!(client.report("trial", Some(1)).await?.active == 0);
@@ -246,11 +208,7 @@ async fn facts_are_filled_from_before_a_merge() -> Result<()> {
 #[ignore = "slow"]
 async fn each_execution_moves_once_although_a_node_is_killed() -> Result<()> {
     let mut cluster = Cluster::start(3, Setup::default().many_checkpoints()).await?;
-    let scenario = Scenario {
-        executions: scaled(600),
-        rate: 60,
-        signals: 30.0,
-        quiet: Duration::ZERO,
-    };
+    let scenario =
+        Scenario { executions: scaled(600), rate: 60, signals: 30.0, quiet: Duration::ZERO };
     migration::run(&mut cluster, scenario).await.map(drop)
 }

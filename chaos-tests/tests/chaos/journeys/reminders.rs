@@ -43,11 +43,7 @@ async fn start() -> Result<(Server, Client, MailRelay, Hook)> {
         .env("SOJOURN_EMAIL__FROM", "events@example.org");
     let server = Server::start(setup).await?;
     let client = server.client()?;
-    let crm = Endpoint {
-        name: "crm".into(),
-        url: hook.url().into(),
-        ..Endpoint::default()
-    };
+    let crm = Endpoint { name: "crm".into(), url: hook.url().into(), ..Endpoint::default() };
     client.put_endpoint(crm, "test").await?;
     let template = "Subject: Reminder {{ round }}\n\nSee you soon.";
     client.put_template("soon", template, None, "test").await?;
@@ -77,10 +73,7 @@ async fn received(
 ) -> Result<Vec<String>> {
     let settled = |e: &Execution| next_round(e) == next && e.owed.is_empty();
     until_execution(client, &customer(who), "webinar", "is reminded", settled).await?;
-    let mails = relay
-        .got()
-        .into_iter()
-        .filter(|mail| mail.to.starts_with(who));
+    let mails = relay.got().into_iter().filter(|mail| mail.to.starts_with(who));
     Ok(mails.map(|mail| mail.header("Subject")).collect())
 }
 
@@ -123,10 +116,7 @@ async fn reminders_are_sent_once_across_restarts_and_follow_the_date() -> Result
     set_date(&client, "w.moved", "ann", down + 3 * HOUR).await?;
     server.faults()?.skip_to(down + HOUR)?;
     let subjects = received(&client, &relay, "ann", Some(2)).await?;
-    ensure!(
-        subjects == ["Reminder 1"; 2],
-        "a new date is announced again: {subjects:?}"
-    );
+    ensure!(subjects == ["Reminder 1"; 2], "a new date is announced again: {subjects:?}");
     Ok(())
 }
 
@@ -143,10 +133,7 @@ async fn a_reminder_that_waits_for_the_relay_is_withdrawn_when_the_date_moves() 
     ensure!(received(&client, &relay, "ann", Some(1)).await?.is_empty());
     let events = events(&timeline(&client, &customer("ann"), "webinar").await?);
     let withdrawn = |what: &What| format!("{what:?}").contains("the reminder's date has moved");
-    ensure!(
-        events.iter().any(|(_, _, what)| withdrawn(what)),
-        "{events:?}"
-    );
+    ensure!(events.iter().any(|(_, _, what)| withdrawn(what)), "{events:?}");
     Ok(())
 }
 
@@ -159,23 +146,11 @@ async fn acting_without_a_move_keeps_the_timers_and_sends_typed_values() -> Resu
     let asked = signal("w.asked", &ann, "asked").data(&json!({ "seats": 3 }))?;
     let receipt = send(&client, asked).await?;
     ensure!(receipt.parts[0].fate == Some(Fate::Recorded), "{receipt:?}");
-    let got = until("the webhook arrives", PATIENCE, async || {
-        Ok(hook.got().pop())
-    })
-    .await?;
-    ensure!(
-        got.body == json!({ "seats": 3, "text": "3" }),
-        "{:?}",
-        got.body
-    );
+    let got = until("the webhook arrives", PATIENCE, async || Ok(hook.got().pop())).await?;
+    ensure!(got.body == json!({ "seats": 3, "text": "3" }), "{:?}", got.body);
     server.crash().await?;
-    let after = until_execution(&client, &ann, "webinar", "is settled", |e| {
-        e.owed.is_empty()
-    })
-    .await?;
-    ensure!(
-        after.visit == before.visit && after.timers == before.timers,
-        "{after:?}"
-    );
+    let after =
+        until_execution(&client, &ann, "webinar", "is settled", |e| e.owed.is_empty()).await?;
+    ensure!(after.visit == before.visit && after.timers == before.timers, "{after:?}");
     Ok(())
 }

@@ -22,10 +22,7 @@ const JOURNEYS: [(&str, &str); 8] = [
         "delay",
         "stages:\n  - stage: one\n    transitions: [{ to: end, after: 6h }, { to: two, on: t.up }]\n  - stage: two\n    transitions: [{ to: end, on: t.end }]\n",
     ),
-    (
-        "soon",
-        "stages:\n  - stage: one\n    transitions: [{ to: end, after: 1h }]\n",
-    ),
+    ("soon", "stages:\n  - stage: one\n    transitions: [{ to: end, after: 1h }]\n"),
     (
         "absence",
         "stages:\n  - stage: one\n    transitions: [{ to: end, absent: t.opened, within: 5h }]\n",
@@ -114,32 +111,19 @@ async fn every_kind_of_timer_survives_a_kill_between_arming_and_firing() -> Resu
         ("closing", "two"),
     ] {
         let who = customer(name);
-        until_execution(&client, &who, name, "has moved by time", |e| {
-            e.stage == wanted
-        })
-        .await?;
+        until_execution(&client, &who, name, "has moved by time", |e| e.stage == wanted).await?;
     }
     let expired = until_execution(&client, &customer("expiry"), "expiry", "has expired", |e| {
         e.status() == Status::Expired
     })
     .await?;
-    ensure!(
-        expired.stage == "one",
-        "it expires where it is: {}",
-        expired.stage
-    );
-    let stalled = until_execution(&client, &customer("stall"), "stall", "is stalled", |e| {
-        e.stalled
-    })
-    .await?;
+    ensure!(expired.stage == "one", "it expires where it is: {}", expired.stage);
+    let stalled =
+        until_execution(&client, &customer("stall"), "stall", "is stalled", |e| e.stalled).await?;
     ensure!(stalled.stage == "one" && stalled.status() == Status::Active);
-    until_execution(
-        &client,
-        &customer("rhythm"),
-        "rhythm",
-        "repeats no more",
-        |e| e.timers.iter().all(|t| t.kind() != TimerKind::Repeat),
-    )
+    until_execution(&client, &customer("rhythm"), "rhythm", "repeats no more", |e| {
+        e.timers.iter().all(|t| t.kind() != TimerKind::Repeat)
+    })
     .await?;
     let clock = server.faults()?;
 
@@ -155,13 +139,9 @@ async fn every_kind_of_timer_survives_a_kill_between_arming_and_firing() -> Resu
         }
     }
     let escalated = events(&timeline(&client, &customer("escalate"), "escalate").await?);
-    let chased = escalated
-        .iter()
-        .filter(|(_, _, w)| matches!(w, What::Action(a) if a.kind == "log"));
-    ensure!(
-        chased.count() == 1,
-        "the escalation was done once: {escalated:?}"
-    );
+    let chased =
+        escalated.iter().filter(|(_, _, w)| matches!(w, What::Action(a) if a.kind == "log"));
+    ensure!(chased.count() == 1, "the escalation was done once: {escalated:?}");
 
     // Leaving the stage cancelled its timer.
     let fired = timers_are_neither_lost_nor_early(&client, &left, "delay", clock.now()?).await?;
@@ -179,9 +159,7 @@ async fn every_kind_of_timer_survives_a_kill_between_arming_and_firing() -> Resu
 async fn all_timers_that_became_due_during_downtime_fire() -> Result<()> {
     let mut server = started().await?;
     let client = server.client()?;
-    let many: Vec<_> = (0..scaled(300))
-        .map(|n| customer(&format!("c{n}")))
-        .collect();
+    let many: Vec<_> = (0..scaled(300)).map(|n| customer(&format!("c{n}"))).collect();
     let mut pending = Vec::new();
     for who in &many {
         pending.push(client.enqueue(signal("t.soon", who, "start")).await?);

@@ -18,13 +18,7 @@ async fn why_lists_the_four_transitions_from_offer_sent() -> Result<()> {
     let text = std::fs::read_to_string(binary::workspace().join("examples/loan/journey.yaml"))?;
     publish(&client, &text).await?;
     let who = Identifier::new("application_id", "1");
-    let path = [
-        "A_SUBMITTED",
-        "A_PARTLYSUBMITTED",
-        "A_PREACCEPTED",
-        "A_ACCEPTED",
-        "O_SENT",
-    ];
+    let path = ["A_SUBMITTED", "A_PARTLYSUBMITTED", "A_PREACCEPTED", "A_ACCEPTED", "O_SENT"];
     let mut occurred = "2011-10-01T10:00:00Z".parse::<jiff::Timestamp>()?;
     for activity in path {
         let signal = signal(&format!("bank.{activity}"), &who, activity);
@@ -33,25 +27,14 @@ async fn why_lists_the_four_transitions_from_offer_sent() -> Result<()> {
     }
     server.crash().await?;
     let why = client.why(&latest(&who, "loan"), Read::default()).await?;
-    ensure!(
-        why.execution
-            .as_ref()
-            .is_some_and(|e| e.stage == "offer_sent"),
-        "{why:?}"
-    );
-    let ways: Vec<(String, Vec<String>)> = why
-        .ways
-        .iter()
-        .map(|w| (w.to.clone(), w.waits_for.clone()))
-        .collect();
+    ensure!(why.execution.as_ref().is_some_and(|e| e.stage == "offer_sent"), "{why:?}");
+    let ways: Vec<(String, Vec<String>)> =
+        why.ways.iter().map(|w| (w.to.clone(), w.waits_for.clone())).collect();
     let table: Vec<(String, Vec<String>)> = Expected::ways_out("offer_sent")
         .into_iter()
         .map(|(on, to)| (to.to_owned(), vec![format!("bank.{on}")]))
         .collect();
-    ensure!(
-        ways == table,
-        "the ways are {ways:?}, the table has {table:?}"
-    );
+    ensure!(ways == table, "the ways are {ways:?}, the table has {table:?}");
     for way in &why.ways {
         ensure!(
             way.text.contains(&way.to) && way.text.contains(&way.waits_for[0]),
@@ -61,21 +44,13 @@ async fn why_lists_the_four_transitions_from_offer_sent() -> Result<()> {
     }
     ensure!(why.summary.contains("4 ways out"), "{}", why.summary);
     ensure!(
-        why.summary
-            .contains("since 2011-10-01T14:00:00Z (decided 20"),
+        why.summary.contains("since 2011-10-01T14:00:00Z (decided 20"),
         "since when, as the signals say, and when that came here: {}",
         why.summary
     );
     // The CLI gives the same explanation.
     let shown = server
-        .run([
-            "execution",
-            "why",
-            "--customer",
-            "application_id=1",
-            "--journey",
-            "loan",
-        ])
+        .run(["execution", "why", "--customer", "application_id=1", "--journey", "loan"])
         .await?;
     let shown = String::from_utf8_lossy(&shown.stdout).into_owned();
     for (on, to) in Expected::ways_out("offer_sent") {
@@ -115,14 +90,8 @@ async fn a_condition_over_two_applications_says_which_part_holds() -> Result<()>
         data["application_id"] = json!("7");
         data
     };
-    send(
-        &client,
-        with(
-            "docs.file.uploaded",
-            same(json!({ "kind": "kyc", "agent": "Bo" })),
-        )?,
-    )
-    .await?;
+    send(&client, with("docs.file.uploaded", same(json!({ "kind": "kyc", "agent": "Bo" })))?)
+        .await?;
     send(&client, with("desk.check.passed", same(json!({})))?).await?;
     send(&client, with("books.account.opened", same(json!({})))?).await?;
     let found = execution(&client, &who, "loan").await?;
@@ -135,23 +104,13 @@ async fn a_condition_over_two_applications_says_which_part_holds() -> Result<()>
     };
     let way = condition().await?;
     ensure!(way.conditions.len() == 2, "two parts: {way:?}");
-    ensure!(
-        way.conditions.iter().all(|c| c.state() == State::Unknown),
-        "{way:?}"
-    );
+    ensure!(way.conditions.iter().all(|c| c.state() == State::Unknown), "{way:?}");
 
-    send(
-        &client,
-        with("Books.Invoice.updated", json!({ "Status": "Paid" }))?,
-    )
-    .await?;
+    send(&client, with("Books.Invoice.updated", json!({ "Status": "Paid" }))?).await?;
     server.crash().await?;
     let way = condition().await?;
-    let states: Vec<(&str, State)> = way
-        .conditions
-        .iter()
-        .map(|c| (c.source.as_str(), c.state()))
-        .collect();
+    let states: Vec<(&str, State)> =
+        way.conditions.iter().map(|c| (c.source.as_str(), c.state())).collect();
     ensure!(
         states
             .iter()
@@ -161,22 +120,10 @@ async fn a_condition_over_two_applications_says_which_part_holds() -> Result<()>
                 .any(|(s, state)| s.contains("Desk.Department.Status") && *state == State::Unknown),
         "{states:?}"
     );
-    ensure!(
-        way.missing == ["Desk.Department.Status"],
-        "missing: {:?}",
-        way.missing
-    );
-    ensure!(
-        way.text.contains("Desk.Department.Status"),
-        "its sentence names it: {}",
-        way.text
-    );
+    ensure!(way.missing == ["Desk.Department.Status"], "missing: {:?}", way.missing);
+    ensure!(way.text.contains("Desk.Department.Status"), "its sentence names it: {}", way.text);
 
-    send(
-        &client,
-        with("Desk.Department.updated", json!({ "Status": "Active" }))?,
-    )
-    .await?;
+    send(&client, with("Desk.Department.updated", json!({ "Status": "Active" }))?).await?;
     ensure!(execution(&client, &who, "loan").await?.stage == "disbursed");
     Ok(())
 }

@@ -21,8 +21,7 @@ async fn a_retry_uses_the_corrected_address_unless_that_is_suppressed() -> Resul
     let mut shop = Shop::open(Setup::default()).await?;
     publish(&shop.client, RECEIPT).await?;
     shop.relay.refuse("typo", "450 try again later");
-    shop.run(&["suppression", "add", "blocked@example.org"])
-        .await?;
+    shop.run(&["suppression", "add", "blocked@example.org"]).await?;
     for (who, corrected) in [("ann", "ann@example.org"), ("bo", "blocked@example.org")] {
         let typo = json!({ "email": format!("typo-{who}@example.org") });
         shop.tell("shop.paid", who, typo).await?;
@@ -31,16 +30,12 @@ async fn a_retry_uses_the_corrected_address_unless_that_is_suppressed() -> Resul
         })
         .await?;
         for address in [corrected, "n/a"] {
-            shop.tell("crm.changed", who, json!({ "email": address }))
-                .await?;
+            shop.tell("crm.changed", who, json!({ "email": address })).await?;
         }
     }
     shop.server.crash().await?;
     shop.client = shop.server.client()?;
-    says(
-        &shop.settled("ann", "receipt").await?,
-        "sent to ann@example.org",
-    )?;
+    says(&shop.settled("ann", "receipt").await?, "sent to ann@example.org")?;
     says(&shop.settled("bo", "receipt").await?, "suppression list")?;
     let recipients: Vec<String> = shop.relay.got().into_iter().map(|m| m.to).collect();
     ensure!(recipients == ["ann@example.org"], "{recipients:?}");

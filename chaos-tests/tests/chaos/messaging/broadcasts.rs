@@ -37,10 +37,7 @@ const NEWS: &str =
 const SEND: &str = "broadcast send news --audience pro --template news";
 
 fn setup() -> Setup {
-    Setup {
-        shards: 4,
-        ..Setup::default()
-    }
+    Setup { shards: 4, ..Setup::default() }
 }
 
 fn address(n: usize) -> String {
@@ -62,22 +59,12 @@ fn recipients(relay: &MailRelay) -> Vec<String> {
 
 async fn set(client: &Client, identifier: &str, attributes: Value) -> Result<Receipt> {
     let id = attributes.to_string();
-    send(
-        client,
-        signal("crm.updated", &id, identifier).attributes(&attributes)?,
-    )
-    .await
+    send(client, signal("crm.updated", &id, identifier).attributes(&attributes)?).await
 }
 
 async fn add_members(client: &Client, numbers: Range<usize>) -> Result<()> {
     let added = futures::stream::iter(numbers).map(|n| async move {
-        set(
-            client,
-            &format!("email={}", address(n)),
-            json!({ "plan": "pro" }),
-        )
-        .await
-        .map(drop)
+        set(client, &format!("email={}", address(n)), json!({ "plan": "pro" })).await.map(drop)
     });
     added.buffer_unordered(64).try_collect().await
 }
@@ -86,10 +73,7 @@ async fn add_members(client: &Client, numbers: Range<usize>) -> Result<()> {
 async fn prepare(client: &Client, members: usize) -> Result<()> {
     add_members(client, 0..members).await?;
     client.put_template("news", NEWS, None, "ann").await?;
-    let settings = wire::AlertSettings {
-        fire_after_seconds: Some(0),
-        ..Default::default()
-    };
+    let settings = wire::AlertSettings { fire_after_seconds: Some(0), ..Default::default() };
     client.put_alert_settings(settings, "ann").await?;
     let saved = client.put_audience(PRO, None, "ann").await?;
     ensure!(saved.audience.is_some(), "{saved:?}");
@@ -115,9 +99,7 @@ async fn until_news(
     let mut last = None;
     let found = until(what, WITHIN * scaled(1) as u32, async || {
         last = client.broadcast("news").await.ok();
-        Ok(last
-            .clone()
-            .filter(|b| wanted(b.state(), b.counts.unwrap_or_default())))
+        Ok(last.clone().filter(|b| wanted(b.state(), b.counts.unwrap_or_default())))
     });
     let found = found.await;
     found.with_context(|| format!("{last:?}"))
@@ -125,9 +107,7 @@ async fn until_news(
 
 /// Waits until the broadcast has been sent, and returns its counts.
 async fn sent(client: &Client) -> Result<wire::BroadcastCounts> {
-    let ended = until_news(client, "it is sent", |state, _| {
-        state == BroadcastState::Sent
-    });
+    let ended = until_news(client, "it is sent", |state, _| state == BroadcastState::Sent);
     ended.await?.counts.context("counts")
 }
 
@@ -138,55 +118,27 @@ async fn a_broadcast_needs_a_ceiling_and_is_sent_once_to_those_who_may_get_it() 
         .env("SOJOURN_LISTEN__PUBLIC_URL", "http://localhost");
     let (shop, cli) = shop(tracked, 5).await?;
     let client = &shop.client;
-    client
-        .put_contact_policy("topics: [{ topic: letters }]", "ann")
-        .await?;
+    client.put_contact_policy("topics: [{ topic: letters }]", "ann").await?;
     set(client, "crm=7", json!({ "plan": "pro" })).await?;
     set(client, "email=free@example.org", json!({ "plan": "free" })).await?;
     run(&cli, 0, "customer unsubscribe email=c2@example.org").await?;
     run(&cli, 0, "suppression add c3@example.org").await?;
-    run(
-        &cli,
-        0,
-        "customer unsubscribe email=c4@example.org --topic letters",
-    )
-    .await?;
+    run(&cli, 0, "customer unsubscribe email=c4@example.org --topic letters").await?;
 
     let send = format!("{SEND} --topic letters");
     let dry = cli.json(&words(&send)).await?;
-    ensure!(
-        dry["members"] == 6 && dry["reached"] == 2 && dry["warnings"] == json!([]),
-        "{dry}"
-    );
+    ensure!(dry["members"] == 6 && dry["reached"] == 2 && dry["warnings"] == json!([]), "{dry}");
     let excluded = dry["excluded"].as_array().context("reasons")?;
-    let codes = Vec::from_iter(
-        excluded
-            .iter()
-            .map(|one| json!([one["code"], one["count"]])),
-    );
-    let expected = json!([
-        ["no_address", 1],
-        ["suppressed", 1],
-        ["topic", 1],
-        ["unsubscribed", 1]
-    ]);
+    let codes = Vec::from_iter(excluded.iter().map(|one| json!([one["code"], one["count"]])));
+    let expected = json!([["no_address", 1], ["suppressed", 1], ["topic", 1], ["unsubscribed", 1]]);
     ensure!(json!(codes) == expected, "{dry}");
     for (line, problem) in [
         (format!("{send} --at-most 5"), "has 6 members"),
         (format!("{SEND} --topic leters --at-most 6"), "leters"),
         (format!("{SEND}x --at-most 6"), "no template"),
-        (
-            format!("{SEND} --at 2020-01-01T09:00 --at-most 6"),
-            "has already passed",
-        ),
-        (
-            format!("{} --at-most 6", SEND.replace("pro", "pros")),
-            "no audience",
-        ),
-        (
-            format!("{} --at-most 6", SEND.replace("send news", "send News")),
-            "lower-case",
-        ),
+        (format!("{SEND} --at 2020-01-01T09:00 --at-most 6"), "has already passed"),
+        (format!("{} --at-most 6", SEND.replace("pro", "pros")), "no audience"),
+        (format!("{} --at-most 6", SEND.replace("send news", "send News")), "lower-case"),
     ] {
         says(&run(&cli, 1, &line).await?, problem)?;
     }
@@ -201,10 +153,7 @@ async fn a_broadcast_needs_a_ceiling_and_is_sent_once_to_those_who_may_get_it() 
     let counts = ["state", "listed", "sent", "skipped", "waiting"].map(|name| shown[name].clone());
     ensure!(json!(counts) == json!(["sent", 6, 2, 4, 0]), "{shown}");
     says(&run(&cli, 0, &send).await?, "not sent again")?;
-    says(
-        &run(&cli, 1, &format!("{SEND} --at-most 6")).await?,
-        "sent only once",
-    )?;
+    says(&run(&cli, 1, &format!("{SEND} --at-most 6")).await?, "sent only once")?;
     ensure!(recipients(&shop.relay) == addresses(0..2));
     ensure!(client.journeys().await?.is_empty());
     let timeline = "execution timeline --customer email=c3@example.org --journey broadcast.news";
@@ -217,16 +166,9 @@ async fn a_broadcast_needs_a_ceiling_and_is_sent_once_to_those_who_may_get_it() 
     let click = &html[html.find("/mail/c/").context("a tracked link")?..];
     http::ask(site, click.split('"').next().unwrap_or_default()).await?;
     let link = mails[1].header("List-Unsubscribe");
-    let link = link
-        .trim_matches(['<', '>'])
-        .replace("localhost", &site.to_string());
+    let link = link.trim_matches(['<', '>']).replace("localhost", &site.to_string());
     for _ in 0..2 {
-        ensure!(
-            http::post(&link, &[], "List-Unsubscribe=One-Click")
-                .await?
-                .status
-                == 200
-        );
+        ensure!(http::post(&link, &[], "List-Unsubscribe=One-Click").await?.status == 200);
     }
     until_news(client, "the readers are counted", |_, counts| {
         (counts.opened, counts.clicked, counts.unsubscribed) == (1, 1, 1)
@@ -253,24 +195,13 @@ async fn pausing_and_cancelling_stop_the_emails_of_those_who_have_entered() -> R
     run(&cli, 0, "sending pause --reason test").await?;
     run(&cli, 0, &format!("{SEND} --at-most 200 --rate 5")).await?;
     until_news(client, "some have entered", |_, counts| counts.entered >= 4).await?;
-    says(
-        &run(&cli, 1, "batch cancel 1").await?,
-        "belongs to broadcast news",
-    )?;
+    says(&run(&cli, 1, "batch cancel 1").await?, "belongs to broadcast news")?;
     run(&cli, 0, "broadcast pause news").await?;
     run(&cli, 0, "sending resume").await?;
-    let entered = client
-        .broadcast("news")
-        .await?
-        .counts
-        .context("counts")?
-        .entered;
+    let entered = client.broadcast("news").await?.counts.context("counts")?.entered;
     tokio::time::sleep(Duration::from_secs(2)).await;
     let counts = client.broadcast("news").await?.counts.context("counts")?;
-    ensure!(
-        (counts.entered, counts.waiting) == (entered, 200),
-        "{counts:?}"
-    );
+    ensure!((counts.entered, counts.waiting) == (entered, 200), "{counts:?}");
     ensure!(shop.relay.asked().is_empty());
 
     run(&cli, 0, "broadcast resume news").await?;
@@ -288,13 +219,8 @@ async fn pausing_and_cancelling_stop_the_emails_of_those_who_have_entered() -> R
         "{counts:?}"
     );
     ensure!(counts.entered < 200 && shop.relay.got().len() as u64 == arrived);
-    says(
-        &run(&cli, 1, "broadcast resume news").await?,
-        "already ended",
-    )?;
-    run(&cli, 1, &format!("{SEND} --at-most 200"))
-        .await
-        .map(drop)
+    says(&run(&cli, 1, "broadcast resume news").await?, "already ended")?;
+    run(&cli, 1, &format!("{SEND} --at-most 200")).await.map(drop)
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -310,17 +236,11 @@ async fn waiting_emails_follow_departures_merges_and_erasures() -> Result<()> {
     let merge = "customer merge email=c2@example.org --into email=c3@example.org --reason test";
     run(&cli, 0, merge).await?;
     let (gone, command) = (who("email=c4@example.org"), Command::new("ann", "test"));
-    client
-        .erase_customer(&gone, &command, EraseOptions::default())
-        .await?;
+    client.erase_customer(&gone, &command, EraseOptions::default()).await?;
     run(&cli, 0, "sending resume").await?;
     let counts = sent(client).await?;
     ensure!((counts.sent, counts.skipped) == (2, 3), "{counts:?}");
-    ensure!(
-        recipients(&shop.relay) == addresses([0, 3]),
-        "{:?}",
-        recipients(&shop.relay)
-    );
+    ensure!(recipients(&shop.relay) == addresses([0, 3]), "{:?}", recipients(&shop.relay));
     Ok(())
 }
 
@@ -353,27 +273,16 @@ async fn on_three_nodes_each_member_enters_once_despite_a_kill_and_opt_outs() ->
     let mut cluster = Cluster::start(3, with_relay(setup(), &relay.url())).await?;
     let client = cluster.client()?.with_deadline(DEADLINE_MAX);
     prepare(&client, members).await?;
-    let line = format!(
-        "{SEND} --at-most {members} --rate {}",
-        (members / 12).min(1_000)
-    );
+    let line = format!("{SEND} --at-most {members} --rate {}", (members / 12).min(1_000));
     run(&cluster.commands(), 0, &line).await?;
-    until_news(&client, "it is under way", |_, c| {
-        c.sent >= members as u64 / 10
-    })
-    .await?;
+    until_news(&client, "it is under way", |_, c| c.sent >= members as u64 / 10).await?;
 
     let victim = cluster.busiest().await?;
     cluster.kill(victim)?;
     let leaving = futures::stream::iter((0..members).step_by(10)).map(|n| {
         let client = &client;
         async move {
-            set(
-                client,
-                &format!("email={}", address(n)),
-                json!({ "unsubscribed": true }),
-            )
-            .await?;
+            set(client, &format!("email={}", address(n)), json!({ "unsubscribed": true })).await?;
             anyhow::Ok((address(n), Instant::now()))
         }
     });
@@ -383,29 +292,20 @@ async fn on_three_nodes_each_member_enters_once_despite_a_kill_and_opt_outs() ->
 
     let mails = relay.got();
     let left: HashMap<String, Instant> = opt_outs.into_iter().collect();
-    let late = mails.iter().find(|mail| {
-        left.get(&mail.to)
-            .is_some_and(|at| mail.offered > Some(*at))
-    });
+    let late =
+        mails.iter().find(|mail| left.get(&mail.to).is_some_and(|at| mail.offered > Some(*at)));
     ensure!(late.is_none(), "sent after an opt-out: {late:?}");
     let reached: BTreeSet<&String> = mails.iter().map(|mail| &mail.to).collect();
-    let missed = (0..members)
-        .map(address)
-        .find(|to| !left.contains_key(to) && !reached.contains(to));
+    let missed =
+        (0..members).map(address).find(|to| !left.contains_key(to) && !reached.contains(to));
     ensure!(missed.is_none(), "{missed:?} got nothing");
-    ensure!(
-        counts.skipped > 0 && counts.sent + counts.skipped == members as u64,
-        "{counts:?}"
-    );
+    ensure!(counts.skipped > 0 && counts.sent + counts.skipped == members as u64, "{counts:?}");
     // An email may be delivered twice with the same Message-ID. A second ID would mean that a member entered the broadcast twice.
     let messages: BTreeSet<String> = mails.iter().map(|mail| mail.header("Message-ID")).collect();
     ensure!(messages.len() == reached.len());
     let entries = client.batch(1).await?.counts.context("counts")?;
     ensure!(entries.done == counts.entered, "{entries:?}, {counts:?}");
-    eprintln!(
-        "{members} members, {} repeated deliveries: {counts:?}",
-        mails.len() - reached.len()
-    );
+    eprintln!("{members} members, {} repeated deliveries: {counts:?}", mails.len() - reached.len());
     cluster.verify().await.map(drop)
 }
 
@@ -415,10 +315,7 @@ async fn a_restored_broadcast_is_paused_with_its_waiting_emails() -> Result<()> 
     let (shop, cli) = shop(setup(), 30).await?;
     run(&cli, 0, "sending pause --reason test").await?;
     run(&cli, 0, &format!("{SEND} --at-most 30 --rate 3")).await?;
-    until_news(&shop.client, "some have entered", |_, counts| {
-        counts.entered >= 3
-    })
-    .await?;
+    until_news(&shop.client, "some have entered", |_, counts| counts.entered >= 3).await?;
     let place = shop.server.scratch().join("backups").display().to_string();
     cli.json(&["backup", "now", "--to", &place]).await?;
 
@@ -429,10 +326,7 @@ async fn a_restored_broadcast_is_paused_with_its_waiting_emails() -> Result<()> 
     run(&cli, 0, "sending resume").await?;
     tokio::time::sleep(Duration::from_secs(2)).await;
     let paused = client.broadcast("news").await?;
-    ensure!(
-        paused.state() == BroadcastState::Paused && relay.asked().is_empty(),
-        "{paused:?}"
-    );
+    ensure!(paused.state() == BroadcastState::Paused && relay.asked().is_empty(), "{paused:?}");
     says(&paused.note, "restored")?;
     run(&cli, 0, "broadcast resume news").await?;
     ensure!(sent(&client).await?.entered == 30);

@@ -50,12 +50,8 @@ async fn leave(client: &Client, n: usize) -> Result<(String, Instant)> {
                 reason: SuppressionReason::Complaint.into(),
                 ..Suppression::default()
             };
-            let added = async || {
-                Ok(client
-                    .add_suppressions(vec![entry.clone()], "test")
-                    .await
-                    .ok())
-            };
+            let added =
+                async || Ok(client.add_suppressions(vec![entry.clone()], "test").await.ok());
             until("the entry is added", PATIENCE, added).await?;
         }
     }
@@ -84,17 +80,8 @@ async fn run_campaign(count: usize, early_leavers: usize) -> Result<()> {
     let mut cluster = Cluster::start(3, with_relay(Setup::default(), &relay.url())).await?;
     let client = cluster.client()?;
     publish(&client, CART).await?;
-    let enter = |n| {
-        acknowledged(
-            &client,
-            signal("shop.left", &customer(&format!("c{n}")), "left"),
-        )
-    };
-    stream::iter(0..count)
-        .map(enter)
-        .buffer_unordered(32)
-        .try_collect::<()>()
-        .await?;
+    let enter = |n| acknowledged(&client, signal("shop.left", &customer(&format!("c{n}")), "left"));
+    stream::iter(0..count).map(enter).buffer_unordered(32).try_collect::<()>().await?;
 
     let mut leavers: Vec<usize> = (0..count).step_by(4).collect();
     leavers.shuffle(&mut chance("campaign")?);
@@ -105,9 +92,7 @@ async fn run_campaign(count: usize, early_leavers: usize) -> Result<()> {
         .await?;
 
     relay.stall(None);
-    let leaving = stream::iter(leavers)
-        .map(|n| leave(&client, n))
-        .buffer_unordered(2);
+    let leaving = stream::iter(leavers).map(|n| leave(&client, n)).buffer_unordered(2);
     let asked = async |least: usize| {
         until("the relay is asked", PATIENCE, async || {
             Ok((relay.asked().len() >= least).then_some(()))
@@ -124,10 +109,7 @@ async fn run_campaign(count: usize, early_leavers: usize) -> Result<()> {
     let (left_later, ()) = tokio::try_join!(leaving.try_collect::<Vec<_>>(), failing)?;
     left.extend(left_later);
 
-    let others: Vec<String> = (0..count)
-        .map(address)
-        .filter(|to| !left.contains_key(to))
-        .collect();
+    let others: Vec<String> = (0..count).map(address).filter(|to| !left.contains_key(to)).collect();
     until("every other message arrives", PATIENCE, async || {
         tokio::time::sleep(Duration::from_millis(500)).await;
         let arrived: HashSet<String> = relay.got().into_iter().map(|mail| mail.to).collect();
@@ -146,24 +128,16 @@ async fn run_campaign(count: usize, early_leavers: usize) -> Result<()> {
         .await
         .map(drop)
     };
-    stream::iter(0..count)
-        .map(settled)
-        .buffer_unordered(16)
-        .try_collect::<()>()
-        .await?;
+    stream::iter(0..count).map(settled).buffer_unordered(16).try_collect::<()>().await?;
 
     let got = relay.got();
     let mut ids = HashMap::new();
     for mail in &got {
-        let late = left
-            .get(&mail.to)
-            .is_some_and(|acknowledged| Some(*acknowledged) < mail.offered);
+        let late =
+            left.get(&mail.to).is_some_and(|acknowledged| Some(*acknowledged) < mail.offered);
         ensure!(!late, "{} was sent a message after leaving", mail.to);
         let id = mail.header("Message-ID");
-        ensure!(
-            *ids.entry(&mail.to).or_insert(id.clone()) == id,
-            "a repeat has another id"
-        );
+        ensure!(*ids.entry(&mail.to).or_insert(id.clone()) == id, "a repeat has another id");
     }
     let (withheld, repeats) = (count - ids.len(), got.len() - ids.len());
     eprintln!(

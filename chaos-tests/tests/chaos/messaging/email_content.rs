@@ -104,26 +104,15 @@ async fn the_preview_is_what_the_relay_receives() -> Result<()> {
     let cli = server.commands();
     let preview = ["template", "preview", "thanks", "--customer", "id=ann"];
     let preview = cli.json(&preview).await?;
-    let field = |name: &str| {
-        preview["email"][name]
-            .as_str()
-            .unwrap_or_default()
-            .trim_end()
-    };
+    let field = |name: &str| preview["email"][name].as_str().unwrap_or_default().trim_end();
     ensure!(field("subject") == mail.header("Subject"), "{preview}");
-    ensure!(
-        [field("text"), field("html")] == parts(&mail),
-        "{preview}\n{mail:?}"
-    );
+    ensure!([field("text"), field("html")] == parts(&mail), "{preview}\n{mail:?}");
     ensure!(preview["warnings"] == json!([]), "{preview}");
     let expected = format!(
         "Dear Smith, Ann (Sales),\n\nYour order ({LINK})\n\nBest wishes,\nThe shop\n\nUnsubscribe ({PUBLIC_URL}/mail/preview)"
     );
     ensure!(field("text") == expected, "{preview}");
-    says(
-        &server.http("/mail/preview").await?.1,
-        "Nobody was unsubscribed",
-    )?;
+    says(&server.http("/mail/preview").await?.1, "Nobody was unsubscribed")?;
 
     // In a preview for a sample customer, missing values use their fallback. Those without one are reported.
     let sample = PreviewTemplateRequest {
@@ -133,19 +122,10 @@ async fn the_preview_is_what_the_relay_receives() -> Result<()> {
     };
     let sample = client.preview_template(sample).await?;
     ensure!(sample.missing == ["vars.path"], "{sample:?}");
-    ensure!(
-        sample
-            .email
-            .is_some_and(|email| email.subject == "Thanks, friend")
-    );
+    ensure!(sample.email.is_some_and(|email| email.subject == "Thanks, friend"));
     cli.ends(1, &["template", "preview", "thanks"]).await?;
-    cli.ends(
-        1,
-        &["template", "preview", "thanks", "--customer", "id=nobody"],
-    )
-    .await?;
-    cli.ends(1, &["template", "test", "thanks", "--to", "me@example.org"])
-        .await?;
+    cli.ends(1, &["template", "preview", "thanks", "--customer", "id=nobody"]).await?;
+    cli.ends(1, &["template", "test", "thanks", "--to", "me@example.org"]).await?;
     cli.ends(1, &["inbox", "list"]).await?;
     ensure!(relay.got().len() == 1, "{:?}", relay.got());
     Ok(())
@@ -159,39 +139,27 @@ async fn a_test_email_is_not_tracked_and_not_capped() -> Result<()> {
     order(&client, "ann", "a").await?;
     let request = PreviewTemplateRequest {
         name: "thanks".into(),
-        customer: execution(&client, &customer("ann"), "order")
-            .await?
-            .customer,
+        customer: execution(&client, &customer("ann"), "order").await?.customer,
         journey: "order".into(),
         ..Default::default()
     };
     let preview = client.preview_template(request.clone()).await?;
     let preview = preview.email.unwrap_or_default();
     for _ in 0..3 {
-        client
-            .send_test_email(request.clone(), "me@example.org")
-            .await?;
+        client.send_test_email(request.clone(), "me@example.org").await?;
     }
     let test = relay.got().remove(3);
     ensure!(test.to == "me@example.org", "{test:?}");
-    ensure!(
-        test.part("text/html").trim_end() == preview.html().trim_end(),
-        "{test:?}"
-    );
+    ensure!(test.part("text/html").trim_end() == preview.html().trim_end(), "{test:?}");
     ensure!(!preview.html().contains("/mail/c/") && !preview.html().contains("/mail/o/"));
     // Test emails do not count towards the frequency cap, so Ann's second real email is still sent.
     order(&client, "ann", "b").await?;
 
-    let two = client
-        .send_test_email(request.clone(), "a@example.org, b@example.org")
-        .await;
+    let two = client.send_test_email(request.clone(), "a@example.org, b@example.org").await;
     ensure!(two.is_err_and(|error| error.is_invalid()));
     relay.refuse("gone", "550 5.1.1 no such user");
     let refused = client.send_test_email(request, "gone@example.org").await;
-    says(
-        &refused.err().context("it was sent")?.to_string(),
-        "no such user",
-    )?;
+    says(&refused.err().context("it was sent")?.to_string(), "no such user")?;
     ensure!(relay.got().len() == 5, "{:?}", relay.got());
     Ok(())
 }
@@ -226,16 +194,10 @@ async fn a_layout_reaches_the_relay_and_its_button_is_tracked() -> Result<()> {
     says(&relay.got()[1].part("text/plain"), "Acme Ltd")?;
 
     let used = client.delete_template("brand", "test").await.err();
-    says(
-        &used.context("it was deleted")?.to_string(),
-        "used by thanks",
-    )?;
+    says(&used.context("it was deleted")?.to_string(), "used by thanks")?;
     ensure!(put("brand", THANKS).await.is_err() && put("thanks", brand).await.is_err());
     let listed = server.commands().json(&["template", "list"]).await?;
-    ensure!(
-        listed[0]["is_layout"] == true && listed[1]["layout"] == "brand",
-        "{listed}"
-    );
+    ensure!(listed[0]["is_layout"] == true && listed[1]["layout"] == "brand", "{listed}");
     Ok(())
 }
 
@@ -292,10 +254,7 @@ async fn only_a_reader_moves_the_order_that_sent_the_email() -> Result<()> {
             says(&response, &format!("location: {LINK}\r\n"))?;
         }
         let found = stages().await?;
-        ensure!(
-            found == [stage, "mailed"],
-            "{method} {kind} {agent}: {found:?}"
-        );
+        ensure!(found == [stage, "mailed"], "{method} {kind} {agent}: {found:?}");
     }
     Ok(())
 }
@@ -322,25 +281,15 @@ async fn the_report_counts_each_email_once_and_follows_it_to_a_new_version() -> 
     }
     let counts = async |version| -> Result<_> {
         let messages = client.report("order", version).await?.messages.into_iter();
-        let rows = messages.map(|m| {
-            format!(
-                "{} {} {} {} {}",
-                m.place, m.label, m.sent, m.opened, m.clicked
-            )
-        });
+        let rows = messages
+            .map(|m| format!("{} {} {} {} {}", m.place, m.label, m.sent, m.opened, m.clicked));
         Ok(rows.collect::<Vec<_>>())
     };
     let (all, first) = (counts(None).await?, counts(Some(1)).await?);
     ensure!(all == ["stage/placed/enter/1 thanks 4 3 2"], "{all:?}");
     ensure!(first == ["stage/placed/enter/0 thanks 3 2 2"], "{first:?}");
-    let text = server
-        .commands()
-        .ends(0, &["journey", "report", "order"])
-        .await?;
-    says(
-        &text,
-        "email thanks  placed/enter/1     4       3        2        0       0",
-    )?;
+    let text = server.commands().ends(0, &["journey", "report", "order"]).await?;
+    says(&text, "email thanks  placed/enter/1     4       3        2        0       0")?;
     source::agrees_with_the_counts(&server, &relay, &client).await
 }
 
@@ -364,18 +313,11 @@ async fn try_renders_templates_and_fails_as_production_would() -> Result<()> {
         );
         let mut tried = client.try_journey(WELCOME, &tests).await?;
         let mut step = tried.tests.remove(0).steps.remove(0);
-        let stage = step
-            .why
-            .and_then(|why| why.execution)
-            .unwrap_or_default()
-            .stage;
+        let stage = step.why.and_then(|why| why.execution).unwrap_or_default().stage;
         Ok((tried.passed, step.actions.remove(0), stage))
     };
     let (passed, email, _) = attempt("{}").await?;
-    ensure!(
-        !passed && email.error.contains("`hello` does not exist"),
-        "{email:?}"
-    );
+    ensure!(!passed && email.error.contains("`hello` does not exist"), "{email:?}");
 
     let hello = "Subject: Hello {{ customer.name }}\n\nWelcome!";
     client.put_template("hello", hello, None, "test").await?;
@@ -383,20 +325,11 @@ async fn try_renders_templates_and_fails_as_production_would() -> Result<()> {
     ensure!(!passed && stage == "lost", "{stage}");
     says(&email.error, "customer.name has never arrived")?;
     let (passed, email, stage) = attempt("{ name: Ann }").await?;
-    ensure!(
-        passed && stage == "greeted" && email.subject == "Hello Ann",
-        "{email:?}"
-    );
+    ensure!(passed && stage == "greeted" && email.subject == "Hello Ann", "{email:?}");
     let (passed, email, _) = attempt("{ name: null }").await?;
-    ensure!(
-        passed && email.warnings[0].contains("is empty"),
-        "{email:?}"
-    );
+    ensure!(passed && email.warnings[0].contains("is empty"), "{email:?}");
     let (passed, email, _) = attempt("{ unsubscribed: true }").await?;
-    ensure!(
-        passed && email.warnings[0].contains("unsubscribed"),
-        "{email:?}"
-    );
+    ensure!(passed && email.warnings[0].contains("unsubscribed"), "{email:?}");
     Ok(())
 }
 
@@ -436,10 +369,7 @@ async fn collects_mail(nodes: &str) -> Result<()> {
     }
     let listed = cli.json(&["inbox", "list"]).await?;
     let listed = listed.as_array().context("not a list")?;
-    ensure!(
-        listed.len() == 8 && listed[0]["customer"] == "id=c7",
-        "{listed:?}"
-    );
+    ensure!(listed.len() == 8 && listed[0]["customer"] == "id=c7", "{listed:?}");
     for summary in listed {
         let id = summary["id"].as_str().unwrap_or_default();
         let message = client.inbox_message(id).await?;
@@ -447,37 +377,20 @@ async fn collects_mail(nodes: &str) -> Result<()> {
     }
     ensure!(client.inbox("C3+", 0).await?.messages.len() == 1);
 
-    let test = [
-        "template",
-        "test",
-        "thanks",
-        "--customer",
-        "id=c1",
-        "--to",
-        "me@example.org",
-    ];
+    let test = ["template", "test", "thanks", "--customer", "id=c1", "--to", "me@example.org"];
     let sent = cli.json(&test).await?;
     says(&sent["warnings"].to_string(), "listen.public_url")?;
     let newest = cli.json(&["inbox", "show"]).await?;
-    ensure!(
-        newest["id"] == sent["inbox_id"] && newest["test"] == true,
-        "{newest}"
-    );
+    ensure!(newest["id"] == sent["inbox_id"] && newest["test"] == true, "{newest}");
     ensure!(newest["email"] == sent["email"], "{newest}");
 
-    cli.ends(0, &["customer", "erase", "id=c1", "--reason", "request"])
-        .await?;
-    until(
-        "their message and the test are gone",
-        PATIENCE,
-        async || {
-            let left = client.inbox("", 0).await?.messages;
-            let is_theirs = left
-                .iter()
-                .any(|m| m.test || m.customer.as_ref().is_some_and(|c| c.value == "c1"));
-            Ok((left.len() == 7 && !is_theirs).then_some(()))
-        },
-    )
+    cli.ends(0, &["customer", "erase", "id=c1", "--reason", "request"]).await?;
+    until("their message and the test are gone", PATIENCE, async || {
+        let left = client.inbox("", 0).await?.messages;
+        let is_theirs =
+            left.iter().any(|m| m.test || m.customer.as_ref().is_some_and(|c| c.value == "c1"));
+        Ok((left.len() == 7 && !is_theirs).then_some(()))
+    })
     .await
 }
 

@@ -29,19 +29,9 @@ const READERS: [(&str, &str, bool, bool); 6] = [
     ("own", "to: '{{ customer.email }}'", true, true),
     ("work", "to: '{{ customer.work_email }}'", true, true),
     ("repeated", "to: '{{ signal.data.to }}'", true, true),
-    (
-        "declared",
-        "to: '{{ signal.data.to }}', internal: false",
-        true,
-        true,
-    ),
+    ("declared", "to: '{{ signal.data.to }}', internal: false", true, true),
     ("unclear", "to: '{{ signal.data.to }}'", true, false),
-    (
-        "realtor",
-        "to: '{{ customer.realtor_email }}'",
-        false,
-        false,
-    ),
+    ("realtor", "to: '{{ customer.realtor_email }}'", false, false),
 ];
 
 fn journey(name: &str, keys: &str) -> String {
@@ -64,11 +54,7 @@ async fn open() -> Result<Shop> {
     for (name, keys, ..) in READERS {
         publish(&client, &journey(name, &format!("{keys}, {CONTENT}"))).await?;
     }
-    let shop = Shop {
-        server,
-        relay,
-        client,
-    };
+    let shop = Shop { server, relay, client };
     run(&shop, "identity put id email").await?;
     Ok(shop)
 }
@@ -91,11 +77,7 @@ async fn mail(shop: &Shop, journey: &str, who: &str) -> Result<Option<Mail>> {
     };
     let before = shop.relay.got().len();
     let news = event(&format!("news.{journey}"), &customer(who));
-    send(
-        &shop.client,
-        news.data(&json!({ "to": to }))?.attributes(&attributes)?,
-    )
-    .await?;
+    send(&shop.client, news.data(&json!({ "to": to }))?.attributes(&attributes)?).await?;
     shop.settled(who, journey).await?;
     Ok(shop.relay.got().into_iter().nth(before))
 }
@@ -139,56 +121,34 @@ async fn links_act_for_the_person_who_received_them() -> Result<()> {
             for token in ["o", "c", "u"].iter().filter_map(|kind| token(&mail, kind)) {
                 let bytes =
                     BASE64_URL_SAFE_NO_PAD.decode(token.split('.').next().unwrap_or_default())?;
-                ensure!(
-                    String::from_utf8_lossy(&bytes).contains(&who) == (level == 8),
-                    "{who}"
-                );
+                ensure!(String::from_utf8_lossy(&bytes).contains(&who) == (level == 8), "{who}");
             }
             sent.push((reader, who, mail));
         }
     }
     for ((name, _, opens, opts_out), who, received) in sent {
         if name == "own" {
-            shop.tell("crm.changed", &who, json!({ "email": "moved@example.org" }))
-                .await?;
+            shop.tell("crm.changed", &who, json!({ "email": "moved@example.org" })).await?;
         }
         use_links(&shop, &received).await?;
         let timeline = run(&shop, &format!("execution timeline --customer id={who}")).await?;
         ensure!(timeline.contains("email.opened") == opens, "{timeline}");
-        ensure!(
-            has_opted_out(&shop, &customer(&who)).await? == opts_out,
-            "{who}"
-        );
+        ensure!(has_opted_out(&shop, &customer(&who)).await? == opts_out, "{who}");
         if !opts_out {
             shop.tell("email.subscribed", &who, json!({})).await?;
         }
-        ensure!(
-            mail(&shop, name, &who).await?.is_none(),
-            "{who} got more mail"
-        );
+        ensure!(mail(&shop, name, &who).await?.is_none(), "{who} got more mail");
     }
 
     let merged = mail(&shop, "own", "merged").await?.context("an email")?;
     shop.start("crm.changed", "survivor").await?;
-    run(
-        &shop,
-        "customer merge id=merged --into id=survivor --reason test",
-    )
-    .await?;
+    run(&shop, "customer merge id=merged --into id=survivor --reason test").await?;
     use_links(&shop, &merged).await?;
     ensure!(has_opted_out(&shop, &customer("survivor")).await?);
 
     let unlinked = mail(&shop, "own", "wrong").await?.context("an email")?;
-    run(
-        &shop,
-        "customer link id=wrong email=wrong@example.org --reason test",
-    )
-    .await?;
-    run(
-        &shop,
-        "customer unlink email=wrong@example.org --reason test",
-    )
-    .await?;
+    run(&shop, "customer link id=wrong email=wrong@example.org --reason test").await?;
+    run(&shop, "customer unlink email=wrong@example.org --reason test").await?;
     use_links(&shop, &unlinked).await?;
     ensure!(has_opted_out(&shop, &Identifier::new("email", "wrong@example.org")).await?);
     ensure!(!has_opted_out(&shop, &customer("wrong")).await?);
@@ -212,8 +172,7 @@ async fn nothing_from_before_an_erasure_brings_the_customer_back() -> Result<()>
     let shop = open().await?;
     let (client, before) = (&shop.client, Timestamp::now());
     publish(client, REFERRAL).await?;
-    shop.tell("friend.joined", "friend", json!({ "referrer": "gone8" }))
-        .await?;
+    shop.tell("friend.joined", "friend", json!({ "referrer": "gone8" })).await?;
     let mut sent = Vec::new();
     let readers = ["gone8", "back8", "gone9", "back9", "gone-merged"];
     for who in readers {
@@ -222,28 +181,15 @@ async fn nothing_from_before_an_erasure_brings_the_customer_back() -> Result<()>
         }
         sent.push(mail(&shop, "own", who).await?.context("an email")?);
     }
-    let others = [
-        "gone-survivor",
-        "gone-by-key",
-        "gone-by-address",
-        "gone-earlier",
-        "gone-bounced",
-    ];
+    let others =
+        ["gone-survivor", "gone-by-key", "gone-by-address", "gone-earlier", "gone-bounced"];
     for who in others {
         shop.start("crm.changed", who).await?;
     }
-    run(
-        &shop,
-        "customer merge id=gone-merged --into id=gone-survivor --reason test",
-    )
-    .await?;
+    run(&shop, "customer merge id=gone-merged --into id=gone-survivor --reason test").await?;
     let national = json!({ "phone": "(500) 555-0199" });
-    shop.tell("crm.changed", "gone-by-address", national)
-        .await?;
-    shop.relay.refuse(
-        "gone-bounced",
-        "550 5.1.1 gone-bounced@example.org is unknown",
-    );
+    shop.tell("crm.changed", "gone-by-address", national).await?;
+    shop.relay.refuse("gone-bounced", "550 5.1.1 gone-bounced@example.org is unknown");
     shop.relay.stall(Some(Step::Recipient));
     shop.start("news.own", "gone-bounced").await?;
     eventually("the relay is asked", || shop.relay.stalled() == 1).await?;
@@ -252,10 +198,7 @@ async fn nothing_from_before_an_erasure_brings_the_customer_back() -> Result<()>
     }
     shop.relay.stall(None);
     let window_ends = Timestamp::now() + SignedDuration::from_secs(1);
-    eventually("the deduplication window ends", || {
-        Timestamp::now() > window_ends
-    })
-    .await?;
+    eventually("the deduplication window ends", || Timestamp::now() > window_ends).await?;
 
     for who in ["back8", "back9"] {
         shop.start("crm.changed", who).await?;
@@ -264,11 +207,7 @@ async fn nothing_from_before_an_erasure_brings_the_customer_back() -> Result<()>
         use_links(&shop, mail).await?;
     }
     is_refused(client, event("news.own", &customer("gone9")).time(before)).await?;
-    is_refused(
-        client,
-        event("news.own", &customer("back9")).unless_erased_since(before),
-    )
-    .await?;
+    is_refused(client, event("news.own", &customer("back9")).unless_erased_since(before)).await?;
     let address = Identifier::new("email", "gone-by-address@example.org");
     let old_row = event("news.own", &customer("gone-earlier")).time(before);
     for late in [
@@ -281,88 +220,42 @@ async fn nothing_from_before_an_erasure_brings_the_customer_back() -> Result<()>
     }
     run(&shop, "customer unsubscribe id=gone-by-key").await?;
     run(&shop, "suppression add +15005550199").await?;
-    ensure!(
-        !run(&shop, "suppression export")
-            .await?
-            .contains("5005550199")
-    );
+    ensure!(!run(&shop, "suppression export").await?.contains("5005550199"));
     shop.tell("friend.paid", "friend", json!({})).await?;
-    says(
-        &shop.settled("friend", "referral").await?,
-        "the recipient has been erased",
-    )?;
+    says(&shop.settled("friend", "referral").await?, "the recipient has been erased")?;
 
-    let hook = run(
-        &shop,
-        "hook put opens --type email.opened --customer email=/to",
-    )
-    .await?;
-    let secret = hook
-        .split("/hooks/")
-        .nth(1)
-        .and_then(|rest| rest.split_whitespace().next());
-    let url = format!(
-        "http://{}/hooks/{}",
-        shop.server.http_address(),
-        secret.context("a URL")?
-    );
+    let hook = run(&shop, "hook put opens --type email.opened --customer email=/to").await?;
+    let secret = hook.split("/hooks/").nth(1).and_then(|rest| rest.split_whitespace().next());
+    let url = format!("http://{}/hooks/{}", shop.server.http_address(), secret.context("a URL")?);
     let headers = [("content-type", "application/json")];
-    ensure!(
-        http::post(&url, &headers, r#"{"to": "gone9@example.org"}"#)
-            .await?
-            .status
-            == 200
-    );
-    until(
-        "the bounce is listed",
-        Duration::from_secs(60),
-        async || {
-            Ok(run(&shop, "suppression export")
-                .await?
-                .contains("hard_bounce")
-                .then_some(()))
-        },
-    )
+    ensure!(http::post(&url, &headers, r#"{"to": "gone9@example.org"}"#).await?.status == 200);
+    until("the bounce is listed", Duration::from_secs(60), async || {
+        Ok(run(&shop, "suppression export").await?.contains("hard_bounce").then_some(()))
+    })
     .await?;
 
-    for list in [
-        "hook show opens --json",
-        "customer list",
-        "suppression export",
-        "signal unmatched",
-    ] {
+    for list in
+        ["hook show opens --json", "customer list", "suppression export", "signal unmatched"]
+    {
         let text = run(&shop, list).await?;
-        ensure!(
-            !text.contains("gone") && !text.contains("back9@example.org,"),
-            "{list}: {text}"
-        );
+        ensure!(!text.contains("gone") && !text.contains("back9@example.org,"), "{list}: {text}");
     }
     for who in ["back8", "back9"] {
         let timeline = run(&shop, &format!("execution timeline --customer id={who}")).await?;
         ensure!(!timeline.contains("email."), "{timeline}");
     }
     for who in readers.iter().chain(&others[1..4]) {
-        ensure!(
-            mail(&shop, "own", who).await?.is_none(),
-            "{who} got mail after opting out"
-        );
+        ensure!(mail(&shop, "own", who).await?.is_none(), "{who} got mail after opting out");
     }
 
     // Once an erased customer has returned, new links and new signals reach them again.
-    let new = mail(&shop, "own", "gone-survivor")
-        .await?
-        .context("an email")?;
+    let new = mail(&shop, "own", "gone-survivor").await?.context("an email")?;
     use_links(&shop, &new).await?;
     let named = event("friend.named", &customer("friend"));
     send(client, named.data(&json!({ "id": "gone-survivor" }))?).await?;
     shop.settled("friend", "referral").await?;
     let timeline = run(&shop, "execution timeline --customer id=gone-survivor").await?;
-    for kind in [
-        "email.sent",
-        "email.clicked",
-        "email.unsubscribed",
-        "friend.thanked",
-    ] {
+    for kind in ["email.sent", "email.clicked", "email.unsubscribed", "friend.thanked"] {
         says(&timeline, kind)?;
     }
     Ok(())
@@ -385,18 +278,9 @@ async fn lint_finds_marketing_email_without_an_unsubscribe_link() -> Result<()> 
         ("template: linked", no_url),
         (CONTENT, no_url),
         ("template: bare", Some("template `bare` has no visible")),
-        (
-            r#"template: "{{ true ? 'linked' : 'bare' }}""#,
-            Some("template `bare`"),
-        ),
-        (
-            "subject: Hi, text: Hello",
-            Some("this email has no visible"),
-        ),
-        (
-            "subject: Hi, text: '(unsubscribe:)', html: Hello",
-            Some("HTML has no visible"),
-        ),
+        (r#"template: "{{ true ? 'linked' : 'bare' }}""#, Some("template `bare`")),
+        ("subject: Hi, text: Hello", Some("this email has no visible")),
+        ("subject: Hi, text: '(unsubscribe:)', html: Hello", Some("HTML has no visible")),
         ("template: bare, required: true", None),
         ("template: bare, internal: true", None),
     ] {

@@ -28,24 +28,12 @@ stages:
 async fn links(shop: &Shop, who: &str) -> Result<[String; 3]> {
     shop.start("web.signup", who).await?;
     shop.settled(who, "news").await?;
-    let html = shop
-        .relay
-        .got()
-        .pop()
-        .context("an email")?
-        .part("text/html");
+    let html = shop.relay.got().pop().context("an email")?.part("text/html");
     let path = |route: &str, n: usize| {
         let rest = html.split(route).nth(n).with_context(|| html.clone())?;
-        anyhow::Ok(format!(
-            "{route}{}",
-            rest.split('"').next().unwrap_or_default()
-        ))
+        anyhow::Ok(format!("{route}{}", rest.split('"').next().unwrap_or_default()))
     };
-    Ok([
-        path("/mail/o/", 1)?,
-        path("/mail/c/", 1)?,
-        path("/mail/c/", 2)?,
-    ])
+    Ok([path("/mail/o/", 1)?, path("/mail/c/", 1)?, path("/mail/c/", 2)?])
 }
 
 /// Requests a path, and returns the customer's stage afterwards.

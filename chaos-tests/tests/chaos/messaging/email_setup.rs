@@ -14,8 +14,7 @@ use sojourn_client::DEADLINE_MAX;
 use sojourn_client::wire::EmailSettings;
 
 async fn run(cli: &Cli, code: i32, command: &str) -> Result<String> {
-    cli.ends(code, &Vec::from_iter(command.split_whitespace()))
-        .await
+    cli.ends(code, &Vec::from_iter(command.split_whitespace())).await
 }
 
 async fn without_relay() -> Result<Shop> {
@@ -28,12 +27,7 @@ async fn without_relay() -> Result<Shop> {
 }
 
 async fn use_relay(cli: &Cli, code: i32, relay: &MailRelay) -> Result<String> {
-    run(
-        cli,
-        code,
-        &format!("relay set {} --from shop@example.org", relay.url()),
-    )
-    .await
+    run(cli, code, &format!("relay set {} --from shop@example.org", relay.url())).await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -44,10 +38,7 @@ async fn waiting_email_follows_the_saved_settings() -> Result<()> {
     ensure!(!shop.offer("ann", "ann@example.org").await?);
     use_relay(&cli, 0, &shop.relay).await?;
     run(&cli, 0, "relay test --to me@example.org").await?;
-    says(
-        &run(&cli, 0, "audit list --all").await?,
-        "EmailSetup.SendTest",
-    )?;
+    says(&run(&cli, 0, "audit list --all").await?, "EmailSetup.SendTest")?;
 
     shop.relay.stall(Some(Step::End));
     shop.start("shop.offer", "bo").await?;
@@ -77,42 +68,21 @@ async fn a_password_needs_a_key_and_stays_with_its_relay() -> Result<()> {
         ..Default::default()
     };
     let first = settings(shop.relay.url(), "shop");
-    ensure!(
-        client
-            .put_email_setup(first.clone(), "violet", "test")
-            .await
-            .is_err()
-    );
+    ensure!(client.put_email_setup(first.clone(), "violet", "test").await.is_err());
     says(&run(&cli, 0, "secret create-key").await?, "backups omit it")?;
-    says(
-        &run(&cli, 0, "audit list --all").await?,
-        "Secrets.CreateKey",
-    )?;
-    client
-        .put_email_setup(first.clone(), "violet", "test")
-        .await?;
+    says(&run(&cli, 0, "audit list --all").await?, "Secrets.CreateKey")?;
+    client.put_email_setup(first.clone(), "violet", "test").await?;
     run(&cli, 0, "secret create-key").await?;
-    ensure!(
-        client
-            .put_email_setup(first, "", "test")
-            .await?
-            .has_password
-    );
+    ensure!(client.put_email_setup(first, "", "test").await?.has_password);
     for changed in [
         settings(other.url(), "shop"),
         settings(format!("{}?tls=none", shop.relay.url()), "shop"),
         settings(shop.relay.url(), "other"),
     ] {
         let refused = client.put_email_setup(changed, "", "test").await.err();
-        says(
-            &refused.context("the password was kept")?.to_string(),
-            "enter the password",
-        )?;
+        says(&refused.context("the password was kept")?.to_string(), "enter the password")?;
     }
-    says(
-        &run(&cli, 1, "secret remove email_relay_password --cluster").await?,
-        "used by relay",
-    )?;
+    says(&run(&cli, 1, "secret remove email_relay_password --cluster").await?, "used by relay")?;
     run(&cli, 0, "relay set --user=").await?;
     ensure!(!client.email_setup().await?.has_password);
     Ok(())
@@ -124,76 +94,38 @@ async fn pictures_are_sent_pulled_and_restored() -> Result<()> {
     let (cli, client) = (shop.server.commands(), &shop.client);
     let dir = shop.server.scratch().display().to_string();
     use_relay(&cli, 0, &shop.relay).await?;
-    std::fs::write(
-        format!("{dir}/t.md"),
-        "Subject: Hi\n\n![Logo](picture:logo.gif)",
-    )?;
+    std::fs::write(format!("{dir}/t.md"), "Subject: Hi\n\n![Logo](picture:logo.gif)")?;
     run(&cli, 0, &format!("template put hello {dir}/t.md")).await?;
-    says(
-        &run(&cli, 1, "template preview hello").await?,
-        "`logo.gif` does not exist",
-    )?;
-    let path = client
-        .put_picture("logo.gif", b"GIF89a one".to_vec(), false, "test")
-        .await?
-        .path;
-    says(
-        &run(&cli, 1, "template preview hello").await?,
-        "without a public URL",
-    )?;
+    says(&run(&cli, 1, "template preview hello").await?, "`logo.gif` does not exist")?;
+    let path = client.put_picture("logo.gif", b"GIF89a one".to_vec(), false, "test").await?.path;
+    says(&run(&cli, 1, "template preview hello").await?, "without a public URL")?;
     let mut largest = b"\x89PNG\r\n\x1a\n".to_vec();
     largest.resize(1 << 20, 0xff);
-    client
-        .put_picture("large.png", largest.clone(), false, "test")
-        .await?;
+    client.put_picture("large.png", largest.clone(), false, "test").await?;
     for (name, data) in [
         ("logo.gif", b"GIF89a two".to_vec()),
         ("a/b.gif", b"GIF89a".to_vec()),
         ("drawing.png", b"<svg/>".to_vec()),
         ("larger.png", [largest.clone(), vec![0]].concat()),
     ] {
-        ensure!(
-            client.put_picture(name, data, false, "test").await.is_err(),
-            "{name}"
-        );
+        ensure!(client.put_picture(name, data, false, "test").await.is_err(), "{name}");
     }
-    says(
-        &run(&cli, 1, "picture delete logo.gif").await?,
-        "`hello` uses",
-    )?;
+    says(&run(&cli, 1, "picture delete logo.gif").await?, "`hello` uses")?;
 
     run(&cli, 0, "relay set --public-url https://mail.example.org/").await?;
-    publish(
-        client,
-        &OFFER.replace("subject: Offer, text: x", "template: hello"),
-    )
-    .await?;
+    publish(client, &OFFER.replace("subject: Offer, text: x", "template: hello")).await?;
     ensure!(shop.offer("ann", "ann@example.org").await?);
     let cleared = cli.run(["relay", "set", "--public-url="]).await?;
-    says(
-        &String::from_utf8_lossy(&cleared.stderr),
-        "need a public URL",
-    )?;
+    says(&String::from_utf8_lossy(&cleared.stderr), "need a public URL")?;
     let mail = shop.relay.got().remove(0);
-    says(
-        &mail.part("text/html"),
-        &format!("src=\"https://mail.example.org{path}\""),
-    )?;
-    says(
-        &mail.header("List-Unsubscribe"),
-        "https://mail.example.org/mail/u/",
-    )?;
-    client
-        .put_picture("logo.gif", b"GIF89a two".to_vec(), true, "test")
-        .await?;
+    says(&mail.part("text/html"), &format!("src=\"https://mail.example.org{path}\""))?;
+    says(&mail.header("List-Unsubscribe"), "https://mail.example.org/mail/u/")?;
+    client.put_picture("logo.gif", b"GIF89a two".to_vec(), true, "test").await?;
 
     run(&cli, 0, &format!("pull {dir}/files")).await?;
     ensure!(std::fs::read(format!("{dir}/files/uploaded-pictures/large.png"))? == largest);
     client.delete_picture("large.png", "test").await?;
-    says(
-        &run(&cli, 0, &format!("apply {dir}/files")).await?,
-        "1 change applied",
-    )?;
+    says(&run(&cli, 0, &format!("apply {dir}/files")).await?, "1 change applied")?;
     std::fs::remove_dir_all(format!("{dir}/files/uploaded-pictures"))?;
     run(&cli, 0, &format!("apply {dir}/files --prune")).await?;
     ensure!(client.picture("large.png").await?.data == largest);
@@ -202,26 +134,19 @@ async fn pictures_are_sent_pulled_and_restored() -> Result<()> {
     run(&cli, 0, "journey copy offer --to other").await?;
     let other = client.with_workspace("other");
     ensure!(other.pictures().await?.len() == 1);
-    other
-        .put_picture("logo.gif", b"GIF89a own".to_vec(), true, "test")
-        .await?;
-    says(
-        &run(&cli, 0, "journey copy offer --to other --replace").await?,
-        "picture:logo.gif",
-    )?;
+    other.put_picture("logo.gif", b"GIF89a own".to_vec(), true, "test").await?;
+    says(&run(&cli, 0, "journey copy offer --to other --replace").await?, "picture:logo.gif")?;
     ensure!(other.picture("logo.gif").await?.data == "GIF89a own");
-    let inline = OFFER.replace("journey: offer", "journey: inline").replace(
-        "text: x",
-        r#"text: x, html: '<img src="picture:large.png">'"#,
-    );
+    let inline = OFFER
+        .replace("journey: offer", "journey: inline")
+        .replace("text: x", r#"text: x, html: '<img src="picture:large.png">'"#);
     publish(client, &inline).await?;
     run(&cli, 0, "journey copy inline --to other").await?;
     ensure!(other.picture("large.png").await?.data == largest);
     let own = other.picture("logo.gif").await?.path;
-    for (command, status) in [
-        ("workspace delete other --yes", 404),
-        ("workspace restore other", 200),
-    ] {
+    for (command, status) in
+        [("workspace delete other --yes", 404), ("workspace restore other", 200)]
+    {
         run(&cli, 0, command).await?;
         ensure!(http::ask(shop.server.http_address(), &own).await?.0 == status);
     }
@@ -229,20 +154,9 @@ async fn pictures_are_sent_pulled_and_restored() -> Result<()> {
     let place = format!("{dir}/backups");
     run(&cli, 0, &format!("backup now --to {place}")).await?;
     let (copy, _) = restored(&place, Setup::default()).await?;
-    says(
-        &http::ask(copy.http_address(), &path).await?.1,
-        "GIF89a two",
-    )?;
-    ensure!(
-        http::ask(copy.http_address(), "/mail/i/default/0/logo.gif")
-            .await?
-            .0
-            == 404
-    );
-    says(
-        &run(&copy.commands(), 0, "relay show").await?,
-        &shop.relay.url(),
-    )?;
+    says(&http::ask(copy.http_address(), &path).await?.1, "GIF89a two")?;
+    ensure!(http::ask(copy.http_address(), "/mail/i/default/0/logo.gif").await?.0 == 404);
+    says(&run(&copy.commands(), 0, "relay show").await?, &shop.relay.url())?;
 
     let configured = MailRelay::listen(0).await?;
     let (copy, _) = restored(&place, with_relay(Setup::default(), &configured.url())).await?;
@@ -255,17 +169,12 @@ async fn pictures_are_sent_pulled_and_restored() -> Result<()> {
 #[ignore = "slow"]
 async fn every_node_has_the_settings_and_serves_the_pictures() -> Result<()> {
     let cluster = Cluster::start(2, Setup::default()).await?;
-    let (client, relay) = (
-        cluster.client()?.with_deadline(DEADLINE_MAX),
-        MailRelay::listen(0).await?,
-    );
+    let (client, relay) =
+        (cluster.client()?.with_deadline(DEADLINE_MAX), MailRelay::listen(0).await?);
     let cli = cluster.node(0).commands();
     says(&run(&cli, 1, "secret create-key").await?, "several nodes")?;
     use_relay(&cli, 0, &relay).await?;
-    let path = client
-        .put_picture("logo.gif", b"GIF89a".to_vec(), false, "test")
-        .await?
-        .path;
+    let path = client.put_picture("logo.gif", b"GIF89a".to_vec(), false, "test").await?.path;
     for index in 0..2 {
         let node = cluster.node(index);
         until("the node serves the picture", WHOLE, async || {

@@ -67,38 +67,16 @@ async fn an_email_says_what_its_template_says_and_users_text_stays_text() -> Res
     let got = relay.got();
     ensure!(got.len() == 2, "{got:?}");
     let (first, second) = (&got[0], &got[1]);
-    ensure!(
-        first.to == "ann@example.org" && first.header("Bcc").is_empty(),
-        "{first:?}"
-    );
-    ensure!(
-        first.header("From") == "\"The shop\" <shop@example.org>",
-        "{}",
-        first.raw
-    );
-    ensure!(
-        first.header("Subject") == "Hello Ann <b> Bcc: all@example.org",
-        "{}",
-        first.raw
-    );
+    ensure!(first.to == "ann@example.org" && first.header("Bcc").is_empty(), "{first:?}");
+    ensure!(first.header("From") == "\"The shop\" <shop@example.org>", "{}", first.raw);
+    ensure!(first.header("Subject") == "Hello Ann <b> Bcc: all@example.org", "{}", first.raw);
     let text = first.part("text/plain");
     ensure!(text.contains("A&B (https://example.org/A%26B)"), "{text}");
     let html = first.part("text/html");
     ensure!(html.contains("<strong>Ann &lt;b&gt;"), "{html}");
-    ensure!(
-        html.contains("<a href=\"https://example.org/A%26B\">A&amp;B</a>"),
-        "{html}"
-    );
-    ensure!(
-        second.part("text/html").contains("<p>Ann &lt;b&gt;"),
-        "{}",
-        second.raw
-    );
-    ensure!(
-        second.header("Subject").starts_with("Your name, Ann"),
-        "{}",
-        second.raw
-    );
+    ensure!(html.contains("<a href=\"https://example.org/A%26B\">A&amp;B</a>"), "{html}");
+    ensure!(second.part("text/html").contains("<p>Ann &lt;b&gt;"), "{}", second.raw);
+    ensure!(second.header("Subject").starts_with("Your name, Ann"), "{}", second.raw);
 
     let gone = serde_json::json!({ "email": "gone@example.org", "name": "Gone" });
     send(&client, signed_up("gone", &gone)?).await?;
@@ -111,15 +89,10 @@ async fn an_email_says_what_its_template_says_and_users_text_stays_text() -> Res
     let no = serde_json::json!({ "email": "eve@example.org", "name": "Eve", "unsubscribed": true });
     send(&client, signed_up("eve", &no)?).await?;
     let eve = customer("eve");
-    until_execution(&client, &eve, "welcome", "owes nothing", |e| {
-        e.owed.is_empty()
-    })
-    .await?;
+    until_execution(&client, &eve, "welcome", "owes nothing", |e| e.owed.is_empty()).await?;
     ensure!(execution(&client, &eve, "welcome").await?.stage == "greeted");
     ensure!(relay.got().len() == 2, "{:?}", relay.got());
-    let shown = server
-        .run(["execution", "timeline", "--customer", "id=eve"])
-        .await?;
+    let shown = server.run(["execution", "timeline", "--customer", "id=eve"]).await?;
     let shown = String::from_utf8_lossy(&shown.stdout).into_owned();
     ensure!(shown.contains("unsubscribed"), "{shown}");
     Ok(())
@@ -157,11 +130,7 @@ async fn a_dead_relay_holds_up_nothing_and_gets_its_mail_when_it_is_back() -> Re
     let port = relay.port();
     drop(relay);
     let hook = Hook::listen(b"").await?;
-    let crm = Endpoint {
-        name: "crm".into(),
-        url: hook.url().into(),
-        ..Endpoint::default()
-    };
+    let crm = Endpoint { name: "crm".into(), url: hook.url().into(), ..Endpoint::default() };
     client.put_endpoint(crm, "story").await?;
     publish(&client, BOSS).await?;
     publish(&client, ORDER).await?;
@@ -240,39 +209,24 @@ async fn opens_clicks_and_unsubscribes_reach_the_journey() -> Result<()> {
     let known = serde_json::json!({ "email": "ann@example.org" });
     send(&client, signed_up("ann", &known)?).await?;
     let ann = customer("ann");
-    until_execution(&client, &ann, "reader", "has its e-mail", |e| {
-        e.owed.is_empty()
-    })
-    .await?;
+    until_execution(&client, &ann, "reader", "has its e-mail", |e| e.owed.is_empty()).await?;
     let mail = relay.got().remove(0);
     let html = mail.part("text/html");
     let link = |kind: &str| -> Result<String> {
         let from = format!("http://localhost/mail/{kind}/");
-        let rest = html
-            .split(&from)
-            .nth(1)
-            .with_context(|| format!("{kind}: {html}"))?;
+        let rest = html.split(&from).nth(1).with_context(|| format!("{kind}: {html}"))?;
         let token = rest.split('"').next().unwrap_or_default();
         Ok(format!("/mail/{kind}/{token}"))
     };
     let header = mail.header("List-Unsubscribe");
-    ensure!(
-        header.trim_matches(['<', '>']).ends_with(&link("u")?),
-        "{header}"
-    );
+    ensure!(header.trim_matches(['<', '>']).ends_with(&link("u")?), "{header}");
     ensure!(mail.header("List-Unsubscribe-Post") == "List-Unsubscribe=One-Click");
     for _ in 0..2 {
         ensure!(server.http(&link("o")?).await?.0 == 200);
     }
-    until_execution(&client, &ann, "reader", "has opened it", |e| {
-        e.stage == "opened"
-    })
-    .await?;
+    until_execution(&client, &ann, "reader", "has opened it", |e| e.stage == "opened").await?;
     ensure!(server.http(&link("c")?).await?.0 == 302);
-    until_execution(&client, &ann, "reader", "has followed it", |e| {
-        e.stage == "followed"
-    })
-    .await?;
+    until_execution(&client, &ann, "reader", "has followed it", |e| e.stage == "followed").await?;
     let forged = link("c")?.replacen("/c/", "/u/", 1);
     ensure!(server.http(&forged).await?.0 == 404, "a link is another");
 
@@ -282,10 +236,7 @@ async fn opens_clicks_and_unsubscribes_reach_the_journey() -> Result<()> {
         let before = relay.got().len();
         send(&client, signal("shop.billed", &ann, id)).await?;
         until_execution(&client, &ann, "bill", "owes nothing", |e| e.owed.is_empty()).await?;
-        Ok(relay.got()[before..]
-            .iter()
-            .map(|m| m.header("Subject"))
-            .collect())
+        Ok(relay.got()[before..].iter().map(|m| m.header("Subject")).collect())
     };
     ensure!(bill("b1").await? == ["News", "Bill"]);
     let url = format!("http://{}{}", server.http_address(), link("u")?);
@@ -326,14 +277,9 @@ async fn caps_and_quiet_hours_hold_over_all_journeys_and_restarts() -> Result<()
     send(&client, signal("web.more", &ann, "n2")).await?;
     all_done(&client, &ann).await?;
     ensure!(relay.got().len() == 2, "{:?}", relay.got());
-    let shown = server
-        .run(["execution", "timeline", "--customer", "id=ann"])
-        .await?;
+    let shown = server.run(["execution", "timeline", "--customer", "id=ann"]).await?;
     let shown = String::from_utf8_lossy(&shown.stdout).into_owned();
-    ensure!(
-        shown.matches("at most 2 are allowed").count() == 6,
-        "{shown}"
-    );
+    ensure!(shown.matches("at most 2 are allowed").count() == 6, "{shown}");
 
     // Set quiet hours around the current time. Emails must wait until they end.
     let now = jiff::Timestamp::now().to_zoned(jiff::tz::TimeZone::UTC);
@@ -341,11 +287,8 @@ async fn caps_and_quiet_hours_hold_over_all_journeys_and_restarts() -> Result<()
         let at = now.checked_add(jiff::Span::new().minutes(minutes))?;
         Ok(at.strftime("%H:%M").to_string())
     };
-    let quiet = format!(
-        "quiet: [{{ of: email, from: \"{}\", to: \"{}\" }}]",
-        clock(-30)?,
-        clock(30)?
-    );
+    let quiet =
+        format!("quiet: [{{ of: email, from: \"{}\", to: \"{}\" }}]", clock(-30)?, clock(30)?);
     client.put_contact_policy(&quiet, "story").await?;
     let bob = customer("bob");
     send(&client, signal("web.news", &bob, "n3")).await?;

@@ -62,10 +62,7 @@ async fn paused_messages_wait_until_they_are_resumed_or_discarded() -> Result<()
         publish(&shop.client, journey).await?;
     }
     says(&run(&cli, 1, "sending discard --yes").await?, "no pause")?;
-    says(
-        &run(&cli, 1, "sending pause --workspace defualt").await?,
-        "no workspace",
-    )?;
+    says(&run(&cli, 1, "sending pause --workspace defualt").await?, "no workspace")?;
 
     // Ann's email is in progress but can still be cancelled. The other emails are queued, and a call is waiting for a worker.
     shop.relay.stall(Some(Step::Recipient));
@@ -90,10 +87,7 @@ async fn paused_messages_wait_until_they_are_resumed_or_discarded() -> Result<()
     run(&cli, 1, "sending discard --journey snyc --yes").await?;
     let discarded = run(&cli, 0, "sending discard --journey sync --yes").await?;
     says(&discarded, "discarded: 2\n4 waiting messages")?;
-    says(
-        &shop.timeline("ann", "sync").await?,
-        "discarded while sending was paused",
-    )?;
+    says(&shop.timeline("ann", "sync").await?, "discarded while sending was paused")?;
     shop.start("shop.sync", "bob").await?;
     run(&cli, 0, "suppression add cat@example.org").await?;
 
@@ -120,10 +114,7 @@ async fn paused_messages_wait_until_they_are_resumed_or_discarded() -> Result<()
     let (copy, _) = restored(&place, with_relay(Setup::default(), &shop.relay.url())).await?;
     let cli = copy.commands();
     run(&cli, 0, "cluster begin-restored --pause-sending").await?;
-    says(
-        &run(&cli, 0, "sending discard --cluster --yes").await?,
-        "discarded: 1",
-    )?;
+    says(&run(&cli, 0, "sending discard --cluster --yes").await?, "discarded: 1")?;
     run(&cli, 0, "sending resume --cluster").await?;
     all_settled(&copy.client()?).await?;
     ensure!(shop.subjects("dan@example.org").len() == 1);
@@ -145,10 +136,7 @@ async fn paused_messages_wait_until_they_are_resumed_or_discarded() -> Result<()
         run(&cli, 0, &format!("{change} --reason test")).await?;
     }
     until_status(&cli, "6 waiting messages, 0 in flight").await?;
-    says(
-        &run(&cli, 0, "sending discard --yes").await?,
-        "discarded: 6",
-    )?;
+    says(&run(&cli, 0, "sending discard --yes").await?, "discarded: 6")?;
     ensure!(hook.got().len() == 2);
     Ok(())
 }
@@ -157,10 +145,7 @@ async fn paused_messages_wait_until_they_are_resumed_or_discarded() -> Result<()
 #[ignore = "slow"]
 async fn a_pause_and_its_discard_survive_a_failover() -> Result<()> {
     let relay = MailRelay::listen(0).await?;
-    let setup = Setup {
-        shards: 4,
-        ..with_relay(Setup::default(), &relay.url())
-    };
+    let setup = Setup { shards: 4, ..with_relay(Setup::default(), &relay.url()) };
     let mut cluster = Cluster::start(3, setup).await?;
     let client = cluster.client()?.with_deadline(DEADLINE_MAX);
     let (other, scope) = (client.with_workspace("other"), SendingScope::Workspace);
@@ -180,42 +165,22 @@ async fn a_pause_and_its_discard_survive_a_failover() -> Result<()> {
     until_status(&cluster.commands(), "20 waiting messages, 0 in flight").await?;
 
     let coordinator = cluster.place_of(cluster.view().await?.catalog_owner)?;
-    client
-        .discard_messages(&paused.pauses[0], None, "test")
-        .await?;
+    client.discard_messages(&paused.pauses[0], None, "test").await?;
     cluster.kill(coordinator)?;
     // However early it is tried, a resume cannot release the messages that are being discarded.
-    until("sending resumes", WHOLE, async || {
-        Ok(client.resume_sending(scope, "test").await.ok())
-    })
-    .await?;
-    ensure!(
-        client
-            .discard_messages(&paused.pauses[0], None, "test")
-            .await
-            .is_err()
-    );
+    until("sending resumes", WHOLE, async || Ok(client.resume_sending(scope, "test").await.ok()))
+        .await?;
+    ensure!(client.discard_messages(&paused.pauses[0], None, "test").await.is_err());
 
     // A handover that fails must not leave its shard paused.
-    let (impatient, dead) = (
-        client.with_deadline(Duration::from_secs(2)),
-        cluster.id(coordinator),
-    );
+    let (impatient, dead) = (client.with_deadline(Duration::from_secs(2)), cluster.id(coordinator));
     let transfers = (0..4).map(|shard| impatient.cluster_transfer(shard, dead, "test"));
-    ensure!(
-        futures::future::join_all(transfers)
-            .await
-            .iter()
-            .any(Result::is_err)
-    );
+    ensure!(futures::future::join_all(transfers).await.iter().any(Result::is_err));
     send(&client, news("later")?).await?;
     all_settled(&client).await?;
     let mut got: Vec<_> = relay.got().into_iter().map(|mail| mail.to).collect();
     got.dedup();
-    ensure!(
-        got == ["unaffected@example.org", "later@example.org"],
-        "{got:?}"
-    );
+    ensure!(got == ["unaffected@example.org", "later@example.org"], "{got:?}");
     Ok(())
 }
 
@@ -258,18 +223,12 @@ async fn test_messages_and_invitations_are_not_sent_during_a_pause() -> Result<(
     let cli = shop.server.commands();
     let template = shop.server.scratch().join("hello.md");
     std::fs::write(&template, "Subject: Hello\n\nHello\n")?;
-    let test_email = format!(
-        "template test --file {} --to ann@example.org",
-        template.display()
-    );
+    let test_email = format!("template test --file {} --to ann@example.org", template.display());
     run(&cli, 0, "alert recipient add --email ops@example.org").await?;
     for scope in ["", " --cluster"] {
         run(&cli, 0, &format!("sending pause{scope}")).await?;
         for line in [&test_email, "alert test"] {
-            says(
-                &run(&cli, 1, line).await?,
-                "was not sent because sending is paused",
-            )?;
+            says(&run(&cli, 1, line).await?, "was not sent because sending is paused")?;
         }
         if !scope.is_empty() {
             let invited = run(&cli, 0, "user invite bob@example.org --profile standard").await?;

@@ -29,9 +29,7 @@ Subject: Grüße an {{ customer.name }} – schöne Äpfel für Sie
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn only_the_message_that_exceeds_its_budget_fails() -> Result<()> {
     let shop = Shop::open(Setup::default()).await?;
-    shop.client
-        .put_template("order", TEMPLATE, None, "test")
-        .await?;
+    shop.client.put_template("order", TEMPLATE, None, "test").await?;
     publish(&shop.client, ORDER).await?;
     let name = "=?utf-8?q?hidden?=";
     let attributes = |items: u32| json!({ "name": name, "email": format!("{items}@example.org"), "items": items });
@@ -43,20 +41,13 @@ async fn only_the_message_that_exceeds_its_budget_fails() -> Result<()> {
         })
     };
     says(&preview(9_000).await?.error, "exceeds the budget")?;
-    says(
-        &preview(2).await?.warnings.concat(),
-        "builds a URL with `+`",
-    )?;
+    says(&preview(2).await?.warnings.concat(), "builds a URL with `+`")?;
 
     shop.tell("shop.order", "ann", attributes(9_000)).await?;
-    until(
-        "the timeline has the reason",
-        Duration::from_secs(60),
-        async || {
-            let timeline = shop.timeline("ann", "order").await?;
-            Ok(timeline.contains("exceeds the budget").then_some(()))
-        },
-    )
+    until("the timeline has the reason", Duration::from_secs(60), async || {
+        let timeline = shop.timeline("ann", "order").await?;
+        Ok(timeline.contains("exceeds the budget").then_some(()))
+    })
     .await?;
     shop.tell("shop.order", "bob", attributes(2)).await?;
     eventually("the other message arrives", || shop.relay.count() == 1).await?;
@@ -74,9 +65,7 @@ async fn an_author_can_encode_a_subject_but_a_value_cannot() -> Result<()> {
     const SUBJECT: &str = "=?UTF-8?Q?Gr=C3=BC?= =?iso-8859-1?B?32U=?= an {{ customer.name }}";
     let shop = Shop::open(Setup::default()).await?;
     let template = format!("Subject: {SUBJECT}\n\nHello");
-    shop.client
-        .put_template("order", &template, None, "test")
-        .await?;
+    shop.client.put_template("order", &template, None, "test").await?;
     publish(&shop.client, ORDER).await?;
     let inline = ORDER.replace("journey: order", "journey: inline");
     let keys = format!("subject: '{SUBJECT}', text: Hello");

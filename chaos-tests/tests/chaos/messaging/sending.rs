@@ -33,16 +33,10 @@ pub fn quiet_now(channels: &str) -> Result<String> {
     let now = jiff::Timestamp::now().to_zoned(jiff::tz::TimeZone::UTC);
     let clock = |minutes: i64| {
         anyhow::Ok(
-            now.checked_add(jiff::Span::new().minutes(minutes))?
-                .strftime("%H:%M")
-                .to_string(),
+            now.checked_add(jiff::Span::new().minutes(minutes))?.strftime("%H:%M").to_string(),
         )
     };
-    Ok(format!(
-        "quiet: [{{ of: {channels}, from: \"{}\", to: \"{}\" }}]",
-        clock(-30)?,
-        clock(30)?
-    ))
+    Ok(format!("quiet: [{{ of: {channels}, from: \"{}\", to: \"{}\" }}]", clock(-30)?, clock(30)?))
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -59,29 +53,14 @@ async fn messages_in_the_queue_are_withdrawn_by_what_happens_while_they_wait() -
     shop.start("shop.paid", "first").await?;
     shop.start("shop.paid", "pays").await?;
     shop.start("shop.browsed", "browses").await?;
-    shop.tell("crm.changed", "quits", json!({ "unsubscribed": true }))
-        .await?;
+    shop.tell("crm.changed", "quits", json!({ "unsubscribed": true })).await?;
     let stop = Command::new("ann", "test");
-    shop.client
-        .stop(&latest(&customer("stopped"), "cart"), None, &stop)
-        .await?;
+    shop.client.stop(&latest(&customer("stopped"), "cart"), None, &stop).await?;
     shop.relay.stall(None);
     for (who, subjects, reason) in [
-        (
-            "first",
-            &["Goodbye", "Terms"][..],
-            "withdrawn: the customer has exited",
-        ),
-        (
-            "pays",
-            &["Goodbye", "Terms"],
-            "withdrawn: the customer has exited",
-        ),
-        (
-            "stopped",
-            &["Terms"],
-            "withdrawn: the execution was stopped",
-        ),
+        ("first", &["Goodbye", "Terms"][..], "withdrawn: the customer has exited"),
+        ("pays", &["Goodbye", "Terms"], "withdrawn: the customer has exited"),
+        ("stopped", &["Terms"], "withdrawn: the execution was stopped"),
         ("quits", &["Terms"], "the customer has unsubscribed"),
         (
             "browses",
@@ -94,11 +73,7 @@ async fn messages_in_the_queue_are_withdrawn_by_what_happens_while_they_wait() -
         let got = shop.subjects(&format!("{who}@example.org"));
         ensure!(got == subjects, "{who} got {got:?}");
     }
-    ensure!(
-        shop.subjects("staff@example.com").len() == 6,
-        "{:?}",
-        shop.relay.got()
-    );
+    ensure!(shop.subjects("staff@example.com").len() == 6, "{:?}", shop.relay.got());
     Ok(())
 }
 
@@ -117,16 +92,8 @@ async fn a_reminder_that_waits_for_the_morning_is_withdrawn_as_soon_as_the_custo
 -> Result<()> {
     let shop = Shop::open(Setup::default()).await?;
     publish(&shop.client, REMINDERS).await?;
-    shop.client
-        .put_contact_policy(&quiet_now("email")?, "test")
-        .await?;
-    let notes = shop
-        .tell(
-            "crm.changed",
-            "ann",
-            json!({ "time_zone": "Europe/Atlantis" }),
-        )
-        .await?;
+    shop.client.put_contact_policy(&quiet_now("email")?, "test").await?;
+    let notes = shop.tell("crm.changed", "ann", json!({ "time_zone": "Europe/Atlantis" })).await?;
     says(&notes, "not a known time zone")?;
     shop.start("shop.left", "ann").await?;
     until_execution(&shop.client, &customer("ann"), "reminders", "waits", |e| {
@@ -163,9 +130,7 @@ async fn a_hold_pauses_messages_until_it_ends() -> Result<()> {
     shop.client.hold(&ann, &Command::new("cy", "test")).await?;
     paused(&shop, "ann").await?;
     offered(&shop, "bo").await?;
-    shop.client
-        .deactivate("offer", Deactivation::Hold, "cy")
-        .await?;
+    shop.client.deactivate("offer", Deactivation::Hold, "cy").await?;
     paused(&shop, "bo").await?;
     shop.server.crash().await?;
     shop.client = shop.server.client()?;
@@ -173,28 +138,15 @@ async fn a_hold_pauses_messages_until_it_ends() -> Result<()> {
 
     shop.client.activate("offer", "cy").await?;
     shop.settled("bo", "offer").await?;
-    ensure!(
-        execution(&shop.client, &customer("ann"), "offer")
-            .await?
-            .owed
-            .len()
-            == 1
-    );
-    shop.client
-        .resume(&ann, &Command::new("cy", "test"))
-        .await?;
+    ensure!(execution(&shop.client, &customer("ann"), "offer").await?.owed.len() == 1);
+    shop.client.resume(&ann, &Command::new("cy", "test")).await?;
     shop.settled("ann", "offer").await?;
     ensure!(shop.relay.got().len() == 2, "{:?}", shop.relay.got());
 
     offered(&shop, "di").await?;
-    shop.client
-        .deactivate("offer", Deactivation::Drop, "cy")
-        .await?;
+    shop.client.deactivate("offer", Deactivation::Drop, "cy").await?;
     shop.relay.stall(None);
-    says(
-        &shop.settled("di", "offer").await?,
-        "withdrawn: the journey was deactivated",
-    )?;
+    says(&shop.settled("di", "offer").await?, "withdrawn: the journey was deactivated")?;
     ensure!(shop.relay.got().len() == 2, "{:?}", shop.relay.got());
     Ok(())
 }
@@ -214,14 +166,10 @@ async fn a_purchase_during_a_hold_withdraws_the_paused_reminder() -> Result<()> 
         shop.start("shop.looked", "ann").await?;
     }
     shop.start("shop.paid", "ann").await?;
-    shop.client
-        .resume(&ann, &Command::new("cy", "test"))
-        .await?;
+    shop.client.resume(&ann, &Command::new("cy", "test")).await?;
     shop.relay.stall(None);
-    until_execution(&shop.client, &customer("ann"), "cart", "has exited", |e| {
-        e.ended_at.is_some()
-    })
-    .await?;
+    until_execution(&shop.client, &customer("ann"), "cart", "has exited", |e| e.ended_at.is_some())
+        .await?;
     shop.settled("ann", "cart").await?;
     let got = shop.subjects("ann@example.org");
     ensure!(got == ["Goodbye", "Terms"], "{got:?}");
@@ -248,11 +196,8 @@ async fn calls_and_webhooks_that_the_policy_names_are_checked_like_email() -> Re
     let shop = Shop::open(Setup::default()).await?;
     let (push, crm) = (Hook::listen(b"").await?, Hook::listen(b"").await?);
     for (name, hook) in [("push", &push), ("crm", &crm)] {
-        let endpoint = Endpoint {
-            name: name.into(),
-            url: hook.url().into(),
-            ..Endpoint::default()
-        };
+        let endpoint =
+            Endpoint { name: name.into(), url: hook.url().into(), ..Endpoint::default() };
         shop.client.put_endpoint(endpoint, "test").await?;
     }
     publish(&shop.client, CHANNELS).await?;
@@ -261,9 +206,7 @@ async fn calls_and_webhooks_that_the_policy_names_are_checked_like_email() -> Re
         &policy,
         "channels: [push]\ncaps: [{ of: sms, at_most: 1, within: 1d }, { of: emails, at_most: 1, within: 1d }]",
     )?;
-    let put = shop
-        .run(&["contact", "put", &policy.display().to_string()])
-        .await?;
+    let put = shop.run(&["contact", "put", &policy.display().to_string()]).await?;
     says(&put, "did you mean `email`?")?;
     ensure!(!put.contains("`sms`") && !put.contains("`push`"), "{put}");
 
@@ -273,19 +216,12 @@ async fn calls_and_webhooks_that_the_policy_names_are_checked_like_email() -> Re
     }
     shop.start("shop.paid", "pays").await?;
     shop.tell("email.unsubscribed", "quits", json!({})).await?;
-    shop.tell(
-        "crm.changed",
-        "blocked",
-        json!({ "phone": "+1 555 010 0200" }),
-    )
-    .await?;
+    shop.tell("crm.changed", "blocked", json!({ "phone": "+1 555 010 0200" })).await?;
     shop.run(&["suppression", "add", "+1-555-010-0200"]).await?;
     let texted: Arc<Mutex<Vec<String>>> = Arc::default();
     let log = texted.clone();
     let worker = tokio::spawn(shop.client.worker(["sms"]).run(move |call| {
-        log.lock()
-            .expect("no panic")
-            .push(call.customer.unwrap_or_default().value);
+        log.lock().expect("no panic").push(call.customer.unwrap_or_default().value);
         async { Ok(json!({})) }
     }));
     for (who, reason) in [
@@ -296,27 +232,16 @@ async fn calls_and_webhooks_that_the_policy_names_are_checked_like_email() -> Re
     ] {
         says(&shop.settled(who, "channels").await?, reason)?;
     }
-    ensure!(
-        push.got().len() == 1 && crm.got().len() == 4,
-        "{:?} {:?}",
-        push.got(),
-        crm.got()
-    );
+    ensure!(push.got().len() == 1 && crm.got().len() == 4, "{:?} {:?}", push.got(), crm.got());
 
     shop.start("shop.done", "stays").await?;
     shop.start("shop.left", "stays").await?;
     says(&shop.settled("stays", "channels").await?, "at most 1")?;
-    shop.client
-        .put_contact_policy(&quiet_now("sms")?, "test")
-        .await?;
+    shop.client.put_contact_policy(&quiet_now("sms")?, "test").await?;
     shop.start("shop.left", "asleep").await?;
-    until_execution(
-        &shop.client,
-        &customer("asleep"),
-        "channels",
-        "waits",
-        |e| e.owed.iter().any(|o| o.next.is_some()),
-    )
+    until_execution(&shop.client, &customer("asleep"), "channels", "waits", |e| {
+        e.owed.iter().any(|o| o.next.is_some())
+    })
     .await?;
     worker.abort();
     ensure!(*texted.lock().expect("no panic") == ["stays"]);
@@ -341,16 +266,11 @@ async fn mail_to_staff_is_not_mail_to_the_customer() -> Result<()> {
         .env("SOJOURN_EMAIL__TRACKING", "true")
         .env("SOJOURN_LISTEN__PUBLIC_URL", "http://localhost");
     let shop = Shop::open(setup).await?;
-    let undeclared = shop
-        .client
-        .validate(&COMPLAINT.replace(", internal: true", ""))
-        .await?;
+    let undeclared = shop.client.validate(&COMPLAINT.replace(", internal: true", "")).await?;
     says(&format!("{undeclared:?}"), "looks like a staff address")?;
     publish(&shop.client, COMPLAINT).await?;
     publish(&shop.client, OFFER).await?;
-    shop.client
-        .put_contact_policy("caps: [{ of: email, at_most: 1, within: 1d }]", "test")
-        .await?;
+    shop.client.put_contact_policy("caps: [{ of: email, at_most: 1, within: 1d }]", "test").await?;
     for (who, unsubscribed) in [("ann", true), ("bo", false)] {
         shop.tell(
             "desk.filed",
@@ -359,12 +279,7 @@ async fn mail_to_staff_is_not_mail_to_the_customer() -> Result<()> {
         )
         .await?;
         shop.settled(who, "complaint").await?;
-        ensure!(
-            execution(&shop.client, &customer(who), "complaint")
-                .await?
-                .stage
-                == "filed"
-        );
+        ensure!(execution(&shop.client, &customer(who), "complaint").await?.stage == "filed");
     }
     let got = shop.relay.got();
     ensure!(got.len() == 4, "{got:?}");
@@ -376,10 +291,7 @@ async fn mail_to_staff_is_not_mail_to_the_customer() -> Result<()> {
             mail.raw
         );
     }
-    ensure!(
-        shop.offer("bo", "bo@example.org").await?,
-        "staff mail used up the customer's cap"
-    );
+    ensure!(shop.offer("bo", "bo@example.org").await?, "staff mail used up the customer's cap");
     ensure!(!shop.offer("bo", "bo@example.org").await?);
     Ok(())
 }

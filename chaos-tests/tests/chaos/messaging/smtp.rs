@@ -36,40 +36,19 @@ async fn a_problem_of_the_relay_is_shown_and_retried_instead_of_bouncing() -> Re
     ] {
         shop.relay.refuse_at(step, "", reply);
         shop.start("shop.offer", who).await?;
-        ensure!(
-            retried(&shop.client, who).await?.stage == "offered",
-            "{reply}"
-        );
-        says(
-            &shop
-                .server
-                .commands()
-                .ends(1, &["cluster", "status"])
-                .await?,
-            reply,
-        )?;
-        says(
-            &shop.server.http("/metrics").await?.1,
-            "sojourn_email_relay_failing 1",
-        )?;
+        ensure!(retried(&shop.client, who).await?.stage == "offered", "{reply}");
+        says(&shop.server.commands().ends(1, &["cluster", "status"]).await?, reply)?;
+        says(&shop.server.http("/metrics").await?.1, "sojourn_email_relay_failing 1")?;
         shop.relay.accept_all();
         reaches(&shop.client, who, "sent").await?;
         shop.run(&["cluster", "status"]).await?;
     }
-    says(
-        &shop.server.http("/metrics").await?.1,
-        "sojourn_email_sent_total 4",
-    )?;
+    says(&shop.server.http("/metrics").await?.1, "sojourn_email_sent_total 4")?;
     shop.relay.refuse("eve", "501 5.1.3 bad address syntax");
     shop.start("shop.offer", "eve").await?;
     reaches(&shop.client, "eve", "bounced").await?;
     shop.run(&["cluster", "status"]).await?;
-    ensure!(
-        shop.relay
-            .greetings()
-            .iter()
-            .all(|name| name == "node1.example.org")
-    );
+    ensure!(shop.relay.greetings().iter().all(|name| name == "node1.example.org"));
     Ok(())
 }
 
@@ -114,10 +93,7 @@ async fn an_address_that_the_relay_cannot_carry_fails_alone() -> Result<()> {
         shop.start("shop.offer", &format!("d{n}")).await?;
     }
     eventually("both connections are busy", || shop.relay.stalled() >= 2).await?;
-    says(
-        &shop.server.http("/metrics").await?.1,
-        "sojourn_email_sending 2",
-    )?;
+    says(&shop.server.http("/metrics").await?.1, "sojourn_email_sending 2")?;
     Ok(())
 }
 
@@ -135,33 +111,23 @@ async fn starttls_and_login_work_with_a_third_party_server() -> Result<()> {
     let authority = || {
         let mut params = CertificateParams::default();
         params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
-        params
-            .distinguished_name
-            .push(DnType::CommonName, "test authority");
+        params.distinguished_name.push(DnType::CommonName, "test authority");
         anyhow::Ok(CertifiedIssuer::self_signed(params, KeyPair::generate()?)?)
     };
     let (trusted, key) = (authority()?, KeyPair::generate()?);
     let certificate =
         CertificateParams::new(["127.0.0.1".to_owned()])?.signed_by(&key, &trusted)?;
     let mut relay = tokio::process::Command::new(python)
-        .arg(concat!(
-            env!("CARGO_MANIFEST_DIR"),
-            "/python/smtp_server.py"
-        ))
-        .args([
-            write("cert.pem", &certificate.pem())?,
-            write("key.pem", &key.serialize_pem())?,
-        ])
+        .arg(concat!(env!("CARGO_MANIFEST_DIR"), "/python/smtp_server.py"))
+        .args([write("cert.pem", &certificate.pem())?, write("key.pem", &key.serialize_pem())?])
         .args(["shop", "s3cret pass"])
         .stdout(Stdio::piped())
         .stderr(Stdio::null())
         .kill_on_drop(true)
         .spawn()?;
     let mut lines = BufReader::new(relay.stdout.take().context("a pipe")?).lines();
-    let ports = lines
-        .next_line()
-        .await?
-        .context("the server did not start: is aiosmtpd installed?")?;
+    let ports =
+        lines.next_line().await?.context("the server did not start: is aiosmtpd installed?")?;
     let (starttls, implicit) = ports.split_once(' ').context("two ports")?;
 
     let password = write("password", "wrong\n")?;
@@ -174,28 +140,18 @@ async fn starttls_and_login_work_with_a_third_party_server() -> Result<()> {
         let client = server.client()?;
         publish(&client, OFFER).await?;
         let address = serde_json::json!({ "email": format!("{who}@example.org") });
-        send(
-            &client,
-            signal("shop.offer", &customer(who), who).attributes(&address)?,
-        )
-        .await?;
+        send(&client, signal("shop.offer", &customer(who), who).attributes(&address)?).await?;
         anyhow::Ok((server, client))
     };
     let url = format!("smtp://127.0.0.1:{starttls}?tls=required");
     let (server, client) = offer(url.clone(), authority()?.pem(), "eve").await?;
     retried(&client, "eve").await?;
-    says(
-        &server.commands().ends(1, &["cluster", "status"]).await?,
-        "STARTTLS failed",
-    )?;
+    says(&server.commands().ends(1, &["cluster", "status"]).await?, "STARTTLS failed")?;
     drop(server);
 
     let (server, client) = offer(url, trusted.pem(), "ann").await?;
     retried(&client, "ann").await?;
-    says(
-        &server.commands().ends(1, &["cluster", "status"]).await?,
-        "logging in was refused: 535",
-    )?;
+    says(&server.commands().ends(1, &["cluster", "status"]).await?, "logging in was refused: 535")?;
     write("password", "s3cret pass\n")?;
     reaches(&client, "ann", "sent").await?;
     ensure!(

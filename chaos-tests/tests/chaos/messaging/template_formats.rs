@@ -57,11 +57,7 @@ async fn templates_have_logic_documents_and_languages() -> Result<()> {
 
 async fn render(client: &Client, text: String) -> Result<Email> {
     let vars = json!({ "items": ["<b>|*", "B"] }).to_string();
-    let request = PreviewTemplateRequest {
-        text,
-        vars,
-        ..Default::default()
-    };
+    let request = PreviewTemplateRequest { text, vars, ..Default::default() };
     let preview = client.preview_template(request).await?;
     ensure!(preview.error.is_empty(), "{}", preview.error);
     preview.email.context("no email")
@@ -106,14 +102,8 @@ async fn markup(client: &Client) -> Result<()> {
     }
     let document = DOCUMENT.replace("NAME", "{{ vars.items[0] }}");
     let email = render(client, format!("Subject: Hi\n\n{document}")).await?;
-    ensure!(
-        email.html() == DOCUMENT.replace("NAME", "&lt;b&gt;|*"),
-        "{email:?}"
-    );
-    ensure!(
-        email.text() == "*Hello* <b>|*\nShop (https://x.test/)\n",
-        "{email:?}"
-    );
+    ensure!(email.html() == DOCUMENT.replace("NAME", "&lt;b&gt;|*"), "{email:?}");
+    ensure!(email.text() == "*Hello* <b>|*\nShop (https://x.test/)\n", "{email:?}");
 
     let captured = "{% capture a %}<b>*A*</b>{% endcapture %}<html>\n\n{{ a }}</html>";
     let email = render(client, format!("Subject: Hi\n\n{captured}")).await?;
@@ -132,16 +122,8 @@ async fn markup(client: &Client) -> Result<()> {
 
 async fn mistakes(client: &Client) -> Result<()> {
     for (name, text, expected) in [
-        (
-            "a",
-            "From: A\nSubject: Hi\n\nOne\n{% include 'b' %}",
-            "(line 5)",
-        ),
-        (
-            "a",
-            "Layout: b\nSubject: Hi\n\n<html></html>",
-            "cannot have a layout",
-        ),
+        ("a", "From: A\nSubject: Hi\n\nOne\n{% include 'b' %}", "(line 5)"),
+        ("a", "Layout: b\nSubject: Hi\n\n<html></html>", "cannot have a layout"),
         ("a.v2", "Subject: Hi", "not a valid language"),
     ] {
         let refused = client.put_template(name, text, None, "test").await.err();
@@ -149,10 +131,7 @@ async fn mistakes(client: &Client) -> Result<()> {
     }
     for (body, expected) in [
         ("[A](www.x.test/a)", "write https://www.x.test/a"),
-        (
-            "{% if vars.a %}[A](/sale/{{ vars.a }}){% endif %}",
-            "\"/sale/…\" cannot work",
-        ),
+        ("{% if vars.a %}[A](/sale/{{ vars.a }}){% endif %}", "\"/sale/…\" cannot work"),
         ("<html><img src=logo.png></html>", "image \"logo.png\""),
         ("Hi\n<html>A</html>", "read as Markdown"),
         ("[A](https://x,test)", "the host name"),
@@ -164,25 +143,13 @@ async fn mistakes(client: &Client) -> Result<()> {
         ),
     ] {
         let text = format!("Subject: Hi\n\n{body}");
-        let warnings = client
-            .put_template("a", &text, None, "test")
-            .await?
-            .warnings;
-        ensure!(
-            warnings.is_empty() == expected.is_empty(),
-            "{body}: {warnings:?}"
-        );
+        let warnings = client.put_template("a", &text, None, "test").await?.warnings;
+        ensure!(warnings.is_empty() == expected.is_empty(), "{body}: {warnings:?}");
         says(&warnings.concat(), expected)?;
     }
-    let inline = VISIT.replace(
-        "template: visit",
-        "subject: Hi, html: '<a href=\"/sale\">A</a>'",
-    );
+    let inline = VISIT.replace("template: visit", "subject: Hi, html: '<a href=\"/sale\">A</a>'");
     let published = client.publish(&inline, "test").await?;
-    says(
-        &format!("{:?}", published.problems),
-        "cannot work in an email",
-    )
+    says(&format!("{:?}", published.problems), "cannot work in an email")
 }
 
 async fn languages(client: &Client, relay: &MailRelay) -> Result<()> {
@@ -199,18 +166,8 @@ async fn languages(client: &Client, relay: &MailRelay) -> Result<()> {
     ensure!(put("visit.fr", "{{ content }}").await.is_err());
     publish(client, VISIT).await?;
     for (who, language, text, root) in [
-        (
-            "a",
-            "de-DE",
-            "Hallo Juli 14:30 Bis bald",
-            r#"lang="de" dir="ltr""#,
-        ),
-        (
-            "b",
-            "DE_at",
-            "Servus Juli 14:30 Bis bald",
-            r#"lang="de-AT""#,
-        ),
+        ("a", "de-DE", "Hallo Juli 14:30 Bis bald", r#"lang="de" dir="ltr""#),
+        ("b", "DE_at", "Servus Juli 14:30 Bis bald", r#"lang="de-AT""#),
         ("c", "fr", "Hello July 14:30 Bye", r#"lang="en""#),
         ("d", "", "Hello July 14:30 Bye", r#"lang="en""#),
         ("e", "ar-EG", "Marhaba", r#"lang="ar" dir="rtl""#),
@@ -226,16 +183,10 @@ async fn languages(client: &Client, relay: &MailRelay) -> Result<()> {
         send(client, booked).await?;
         let mail = received(relay, who).await?;
         let got = mail.part("text/plain");
-        ensure!(
-            got.split_whitespace().eq(text.split(' ')),
-            "{language}: {got}"
-        );
+        ensure!(got.split_whitespace().eq(text.split(' ')), "{language}: {got}");
         says(&mail.part("text/html"), root)?;
     }
-    says(
-        &received(relay, "staff-a").await?.part("text/plain"),
-        "Hello July",
-    )
+    says(&received(relay, "staff-a").await?.part("text/plain"), "Hello July")
 }
 
 const MOVING: &str = "
@@ -255,31 +206,19 @@ async fn migration(server: &Server, relay: &MailRelay) -> Result<()> {
     let text = "Subject: Hi\n\n{{ execution.stage_title }}";
     client.put_template("stage", text, None, "test").await?;
     publish(&client, MOVING).await?;
-    client
-        .pause_sending(SendingScope::Workspace, "test", "test")
-        .await?;
+    client.pause_sending(SendingScope::Workspace, "test", "test").await?;
     send(&client, signal("move.started", &customer("m"), "1")).await?;
     publish(&client, &MOVING.replace("old", "new")).await?;
     let migrate = "journey migrate moving --from 1 --to 2 --map old=new --reason test --yes --wait";
-    server
-        .commands()
-        .ends(0, &Vec::from_iter(migrate.split(' ')))
-        .await?;
-    client
-        .resume_sending(SendingScope::Workspace, "test")
-        .await?;
-    says(
-        &received(relay, "moved").await?.part("text/plain"),
-        "The new stage",
-    )
+    server.commands().ends(0, &Vec::from_iter(migrate.split(' '))).await?;
+    client.resume_sending(SendingScope::Workspace, "test").await?;
+    says(&received(relay, "moved").await?.part("text/plain"), "The new stage")
 }
 
 async fn received(relay: &MailRelay, who: &str) -> Result<Mail> {
     let to = format!("{who}@example.org");
-    until(
-        "the email has arrived",
-        Duration::from_secs(120),
-        async || Ok(relay.got().into_iter().find(|mail| mail.to == to)),
-    )
+    until("the email has arrived", Duration::from_secs(120), async || {
+        Ok(relay.got().into_iter().find(|mail| mail.to == to))
+    })
     .await
 }

@@ -28,36 +28,22 @@ async fn an_earlier_version_uses_its_template_until_its_customers_have_left() ->
     let (client, cli) = (server.client()?, server.commands());
     let versions = async |name: &str| -> Result<Vec<u32>> {
         let template = client.template(name).await?.context("the template")?;
-        Ok(template
-            .used_by
-            .into_iter()
-            .flat_map(|u| u.versions)
-            .collect())
+        Ok(template.used_by.into_iter().flat_map(|u| u.versions).collect())
     };
     for name in ["old", "new", "unused"] {
-        client
-            .put_template(name, "Subject: Hi\n\nHello", None, "test")
-            .await?;
+        client.put_template(name, "Subject: Hi\n\nHello", None, "test").await?;
     }
     publish(&client, &CART.replace("NAME", "old")).await?;
     ensure!(versions("old").await? == [1] && versions("new").await?.is_empty());
     send(&client, signal("cart.filled", &customer("ann"), "1")).await?;
     publish(&client, &CART.replace("NAME", "new")).await?;
     ensure!(versions("old").await? == [1] && versions("new").await? == [2]);
-    says(
-        &cli.ends(1, &["template", "delete", "old"]).await?,
-        "used by journey cart",
-    )?;
-    client
-        .pause_sending(SendingScope::Workspace, "test", "test")
-        .await?;
+    says(&cli.ends(1, &["template", "delete", "old"]).await?, "used by journey cart")?;
+    client.pause_sending(SendingScope::Workspace, "test", "test").await?;
     send(&client, signal("cart.paid", &customer("ann"), "2")).await?;
     ensure!(versions("old").await?.is_empty());
 
-    says(
-        &cli.ends(1, &["template", "delete", "old"]).await?,
-        "needed by 1 waiting email",
-    )?;
+    says(&cli.ends(1, &["template", "delete", "old"]).await?, "needed by 1 waiting email")?;
     // Some of these deadlines expire during the search for pending emails. An incomplete search must not allow the deletion.
     for millis in 1..=40 {
         let hurried = client.with_deadline(Duration::from_millis(millis));
@@ -67,69 +53,37 @@ async fn an_earlier_version_uses_its_template_until_its_customers_have_left() ->
     server.stop().await?;
     server.again().await?;
     let (client, cli) = (server.client()?, server.commands());
-    says(
-        &cli.ends(1, &["template", "delete", "old"]).await?,
-        "needed by 1 waiting email",
-    )?;
+    says(&cli.ends(1, &["template", "delete", "old"]).await?, "needed by 1 waiting email")?;
     cli.ends(0, &["template", "delete", "unused"]).await?;
-    client
-        .resume_sending(SendingScope::Workspace, "test")
+    client.resume_sending(SendingScope::Workspace, "test").await?;
+    until("the template is deleted", Duration::from_secs(120), async || {
+        Ok(client.delete_template("old", "test").await.ok())
+    })
+    .await?;
+    until("the email has arrived", Duration::from_secs(120), async || Ok(relay.got().pop()))
         .await?;
-    until(
-        "the template is deleted",
-        Duration::from_secs(120),
-        async || Ok(client.delete_template("old", "test").await.ok()),
-    )
-    .await?;
-    until(
-        "the email has arrived",
-        Duration::from_secs(120),
-        async || Ok(relay.got().pop()),
-    )
-    .await?;
-    says(
-        &cli.ends(1, &["template", "delete", "new"]).await?,
-        "used by journey cart",
-    )?;
+    says(&cli.ends(1, &["template", "delete", "new"]).await?, "used by journey cart")?;
 
     for name in ["new.de", "offer_pro"] {
-        client
-            .put_template(name, "Subject: Hi", None, "test")
-            .await?;
+        client.put_template(name, "Subject: Hi", None, "test").await?;
     }
-    for computed in [
-        "'offer_{{ customer.plan }}'",
-        r#"'{{ "offer_" + customer.plan }}'"#,
-    ] {
+    for computed in ["'offer_{{ customer.plan }}'", r#"'{{ "offer_" + customer.plan }}'"#] {
         publish(&client, &CART.replace("NAME", computed)).await?;
         ensure!(client.delete_template("offer_pro", "test").await.is_err());
     }
-    says(
-        &cli.ends(1, &["template", "delete", "new"]).await?,
-        "default for new.de",
-    )?;
+    says(&cli.ends(1, &["template", "delete", "new"]).await?, "default for new.de")?;
     ensure!(client.delete_template("new.de", "test").await?);
 
     for n in 0..=51 {
-        client
-            .put_template("new", &format!("Subject: {n}"), None, "test")
-            .await?;
+        client.put_template("new", &format!("Subject: {n}"), None, "test").await?;
     }
     let history = client.template_history("new").await?;
-    ensure!(
-        history.len() == 51 && history[50].subject == "1",
-        "{history:?}"
-    );
+    ensure!(history.len() == 51 && history[50].subject == "1", "{history:?}");
     let zero = client.template_revision("new", 0).await;
     ensure!(zero.is_err_and(|error| error.is_not_found()));
     let oldest = history[50].revision.to_string();
-    cli.ends(0, &["template", "restore", "new", &oldest])
-        .await?;
+    cli.ends(0, &["template", "restore", "new", &oldest]).await?;
     let history = cli.json(&["template", "history", "new"]).await?;
     ensure!(history[0]["subject"] == "1" && history[1]["subject"] == "51");
-    says(
-        &cli.ends(1, &["template", "restore", "new", &oldest])
-            .await?,
-        "has no revision",
-    )
+    says(&cli.ends(1, &["template", "restore", "new", &oldest]).await?, "has no revision")
 }

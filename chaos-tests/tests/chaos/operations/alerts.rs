@@ -88,9 +88,7 @@ async fn alert(client: &Client, id: u64, is_wanted: impl Fn(&Alert) -> bool) -> 
             let mut notifications = alert.notifications.iter();
             notifications.all(|one| one.state() != NotificationState::Pending)
         };
-        let found = last
-            .iter()
-            .find(|a| a.id == id && is_wanted(a) && is_settled(a));
+        let found = last.iter().find(|a| a.id == id && is_wanted(a) && is_settled(a));
         Ok(found.cloned())
     });
     let found = found.await;
@@ -125,9 +123,7 @@ async fn crash(server: &mut Server) -> Result<Client> {
     let client = server.client()?;
     let after = client.alerts(true).await?;
     let times = |alerts: &[Alert]| -> Vec<_> {
-        let times = alerts
-            .iter()
-            .map(|a| (a.id, a.fired_at, a.resolved_at, a.recovering));
+        let times = alerts.iter().map(|a| (a.id, a.fired_at, a.resolved_at, a.recovering));
         times.collect()
     };
     ensure!(times(&before) == times(&after), "{before:#?}\n{after:#?}");
@@ -168,10 +164,7 @@ async fn stalled_customers_fire_once_and_resolve_at_half_the_threshold() -> Resu
     run(&cli, 0, "customer erase id=c3 --reason test").await?;
     alert(&client, 1, |a| a.count == 3).await?;
     next_check(&server, "complete").await?;
-    ensure!(
-        client.alerts(false).await?.len() == 1,
-        "3 is more than half of 5"
-    );
+    ensure!(client.alerts(false).await?.len() == 1, "3 is more than half of 5");
 
     tell(&client, "trial.paid", 4..5).await?;
     ensure!(alert(&client, 1, is_resolved).await?.peak == 7);
@@ -208,10 +201,7 @@ async fn an_unavailable_endpoint_fires_until_it_accepts_a_request() -> Result<()
 
     let client = crash(&mut server).await?;
     status.store(200, Ordering::SeqCst);
-    let once = Endpoint {
-        attempts: 1,
-        ..endpoint
-    };
+    let once = Endpoint { attempts: 1, ..endpoint };
     client.put_endpoint(once, "test").await?;
     alert(&client, 1, is_resolved).await?;
 
@@ -239,8 +229,7 @@ async fn a_failing_relay_fires_but_a_bounce_does_not() -> Result<()> {
     next_check(&shop.server, "complete").await?;
     ensure!(shop.client.alerts(true).await?.is_empty());
 
-    shop.relay
-        .refuse_at(Step::Sender, "", "451 try again later");
+    shop.relay.refuse_at(Step::Sender, "", "451 try again later");
     let address = json!({ "email": "bob@example.org" });
     shop.tell("shop.offer", "bob", address).await?;
     ensure!(alert(&shop.client, 1, |a| a.count == 1).await?.subject == "email");
@@ -264,10 +253,7 @@ async fn a_regular_signal_is_missed_without_any_rule() -> Result<()> {
     }
     let signals = cli.json(&["alert", "settings"]).await?["signals"].take();
     let periods = [0, 1].map(|n| json!([signals[n]["type"], signals[n]["period_seconds"]]));
-    let expected = [
-        json!(["trial.paid", null]),
-        json!(["trial.started", 4 * 86_400]),
-    ];
+    let expected = [json!(["trial.paid", null]), json!(["trial.started", 4 * 86_400])];
     ensure!(periods == expected, "{signals}");
     ensure!(client.alerts(true).await?.is_empty());
 
@@ -332,11 +318,7 @@ async fn a_notification_is_retried_after_a_crash_with_the_same_id() -> Result<()
     server.kill()?;
     status.store(200, Ordering::SeqCst);
     server.again().await?;
-    let has_resolved = || {
-        api.requests("")
-            .iter()
-            .any(|r| r.body.contains("alert.resolved"))
-    };
+    let has_resolved = || api.requests("").iter().any(|r| r.body.contains("alert.resolved"));
     eventually("the resolution is reported", has_resolved).await?;
     let requests = api.requests("");
     let (last, earlier) = requests.split_last().context("requests")?;
@@ -360,10 +342,7 @@ async fn a_notification_waits_for_a_pause_and_a_stop_waits_for_it() -> Result<()
     ] {
         run(&cli, 0, command).await?;
     }
-    until("the alert fires", WHOLE, async || {
-        Ok(shop.client.alerts(false).await?.pop())
-    })
-    .await?;
+    until("the alert fires", WHOLE, async || Ok(shop.client.alerts(false).await?.pop())).await?;
     next_check(&shop.server, "complete").await?;
     ensure!(shop.relay.asked().is_empty());
 

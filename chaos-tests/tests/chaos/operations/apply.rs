@@ -127,14 +127,8 @@ async fn a_directory_with_one_error_changes_nothing() -> Result<()> {
         edit(files, path, from, from)?;
     }
     for (path, error) in [
-        (
-            "journeys/welcome (copy).yml",
-            "also defines journey welcome",
-        ),
-        (
-            "journeys/gone.test.yaml",
-            "there is no journey for this file",
-        ),
+        ("journeys/welcome (copy).yml", "also defines journey welcome"),
+        ("journeys/gone.test.yaml", "there is no journey for this file"),
     ] {
         let stray = files.write(&format!("site/{path}"), original("journeys/welcome.yaml")?)?;
         says(&bench.run(1, &apply).await?, error)?;
@@ -195,14 +189,9 @@ async fn edits_are_kept_and_copied(bench: &Bench) -> Result<()> {
     bench.run(0, &put).await?;
     let document = "type: '\"pay.\" + body.type'\ncustomer: { email: body.email }\n";
     let file = bench.files.write("hook.yaml", document)?;
-    bench
-        .run(0, &format!("hook put stripe --file {file}"))
-        .await?;
+    bench.run(0, &format!("hook put stripe --file {file}")).await?;
     let again = bench.run(0, "integration add stripe --rate 5").await?;
-    says(
-        &again,
-        "kept your changes to the hook and the endpoint's URL",
-    )?;
+    says(&again, "kept your changes to the hook and the endpoint's URL")?;
     says(&bench.run(0, "hook show stripe --document").await?, "pay.")?;
     let kept = endpoint().await?;
     ensure!(rate > 0.0 && (kept.rate, kept.timeout_ms) == (rate, 30_000));
@@ -213,9 +202,7 @@ async fn edits_are_kept_and_copied(bench: &Bench) -> Result<()> {
     says(&texts["integrations/stripe.yaml"], "timeout: 30s")?;
     says(&texts["endpoints/crm.yaml"], "file: token\n")?;
     ensure!(texts.values().all(|text| !text.contains("secret-token")));
-    let reset = other
-        .run(0, &format!("endpoint put crm --url {url}"))
-        .await?;
+    let reset = other.run(0, &format!("endpoint put crm --url {url}")).await?;
     says(&reset, "repeat the command with --timeout 30s --rate 2.5")?;
 
     let reset = "integration add stripe --reset --credential webhook_secret=webhook_secret";
@@ -227,9 +214,7 @@ async fn edits_are_kept_and_copied(bench: &Bench) -> Result<()> {
 async fn state_survives_an_update(bench: &Bench, site: &str) -> Result<()> {
     let (files, apply) = (&bench.files, format!("apply {site}"));
     let url = bench.client.hook("form").await?.address;
-    bench
-        .run(0, "journey deactivate welcome --mode drain")
-        .await?;
+    bench.run(0, "journey deactivate welcome --mode drain").await?;
     bench.run(0, "path deactivate signups").await?;
     edit(files, "journeys/welcome.yaml", "after: 1d", "after: 2d")?;
     edit(files, "paths/signups.yaml", "Signup", "Joined")?;
@@ -259,19 +244,14 @@ async fn state_survives_an_update(bench: &Bench, site: &str) -> Result<()> {
 
 async fn only_prune_deletes(bench: &Bench, site: &str) -> Result<()> {
     let (cli, files) = (bench.server.commands(), &bench.files);
-    bench
-        .journey("busy", "call: { to: nobody, await: it }", "true")
-        .await?;
+    bench.journey("busy", "call: { to: nobody, await: it }", "true").await?;
     send(&bench.client, signal("busy.go", &customer("ann"), "1")).await?;
     for path in ["hooks/form.yaml", "templates/hello.de.md"] {
         std::fs::remove_file(files.path(&format!("site/{path}")))?;
     }
     let kept = cli.json(&["apply", site]).await?;
     ensure!(kept["changes"] == json!([]), "{kept}");
-    ensure!(
-        kept["unlisted"].as_array().map(Vec::len) == Some(3),
-        "{kept}"
-    );
+    ensure!(kept["unlisted"].as_array().map(Vec::len) == Some(3), "{kept}");
     let prune = format!("apply {site} --prune");
     says(&bench.run(1, &prune).await?, "busy still has 1 active")?;
     bench.run(0, "hook show form").await?;
@@ -282,10 +262,7 @@ async fn only_prune_deletes(bench: &Bench, site: &str) -> Result<()> {
     std::fs::remove_file(misnamed)?;
     let pruned = changes(&cli.json(&["apply", site, "--prune"]).await?);
     let deleted = ["hook form", "journey busy", "template hello.de"];
-    ensure!(
-        pruned == deleted.map(|one| format!("applied delete {one}")),
-        "{pruned:?}"
-    );
+    ensure!(pruned == deleted.map(|one| format!("applied delete {one}")), "{pruned:?}");
     says(&bench.run(0, &prune).await?, "no changes")
 }
 
@@ -302,18 +279,12 @@ async fn a_disabled_endpoint_stays_disabled(bench: &Bench) -> Result<()> {
     let company = workspace.and_then(|w| w.company).unwrap_or_default();
     ensure!((&*company.name, &*company.address) == ("Acme Ltd", "1 Main St\nBerlin"));
 
-    bench
-        .journey("ping", "webhook: { to: gone, await: it }", "true")
-        .await?;
+    bench.journey("ping", "webhook: { to: gone, await: it }", "true").await?;
     bench.call("ping", "bo").await?;
-    until(
-        "the endpoint is disabled",
-        Duration::from_secs(40),
-        async || {
-            let mut all = bench.client.endpoints().await?.into_iter();
-            Ok(all.find_map(|endpoint| endpoint.disabled))
-        },
-    )
+    until("the endpoint is disabled", Duration::from_secs(40), async || {
+        let mut all = bench.client.endpoints().await?.into_iter();
+        Ok(all.find_map(|endpoint| endpoint.disabled))
+    })
     .await?;
     says(&bench.run(0, &apply).await?, "no changes")?;
     files.write("gone/endpoints/gone.yaml", &format!("{text}rate: 1\n"))?;
@@ -341,20 +312,11 @@ async fn a_broken_connection_is_reported(bench: &Bench) -> Result<()> {
     let stopped = cli.run(["apply", &directory, "--json"]).await?;
     proxy.abort();
     ensure!(stopped.status.code() == Some(3), "{stopped:?}");
-    let expected = [
-        "applied create template a",
-        "unknown create template b",
-        "not_applied create template c",
-    ];
-    ensure!(
-        changes(&crate::support::json(&stopped)?) == expected,
-        "{stopped:?}"
-    );
+    let expected =
+        ["applied create template a", "unknown create template b", "not_applied create template c"];
+    ensure!(changes(&crate::support::json(&stopped)?) == expected, "{stopped:?}");
     let rest = bench.run(0, &format!("apply {directory}")).await?;
-    ensure!(
-        rest.starts_with("created template b\ncreated template c\n"),
-        "{rest}"
-    );
+    ensure!(rest.starts_with("created template b\ncreated template c\n"), "{rest}");
     Ok(())
 }
 
@@ -395,10 +357,7 @@ async fn a_missing_permission_is_found_before_anything_changes() -> Result<()> {
     ensure!(guarded.admin()?.templates().await?.is_empty());
     permissions.push("reports.write");
     let enough = guarded.token_with("default", &permissions).await?;
-    says(
-        &guarded.ends(&enough, 0, &["apply", &site]).await?,
-        "created dashboard growth",
-    )
+    says(&guarded.ends(&enough, 0, &["apply", &site]).await?, "created dashboard growth")
 }
 
 #[tokio::test]

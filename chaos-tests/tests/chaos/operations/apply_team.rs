@@ -38,10 +38,7 @@ async fn changes_made_elsewhere_are_reported_kept_or_overwritten() -> Result<()>
     let site = write_directory(files)?;
     files.write("site/uploaded-pictures/logo.gif", "GIF89a one")?;
     let apply = format!("apply {site} --prune");
-    let (stop, keep) = (
-        format!("{apply} --on-drift stop"),
-        format!("{apply} --on-drift keep"),
-    );
+    let (stop, keep) = (format!("{apply} --on-drift stop"), format!("{apply} --on-drift keep"));
     bench.run(0, &stop).await?;
     for (path, from, to) in [
         ("journeys/welcome.yaml", "after: 1d", "after: 2d"),
@@ -67,41 +64,26 @@ async fn changes_made_elsewhere_are_reported_kept_or_overwritten() -> Result<()>
         bench.run(0, &format!("{command} --actor mia")).await?;
     }
     let mut edited = pull(&cli).await?.1;
-    files.write(
-        "site/titles.yaml",
-        "web.signup: Signed up\nweb.visit: Visited\n",
-    )?;
-    says(
-        &bench.run(1, &stop).await?,
-        "journey welcome was changed outside `apply`, by mia",
-    )?;
+    files.write("site/titles.yaml", "web.signup: Signed up\nweb.visit: Visited\n")?;
+    says(&bench.run(1, &stop).await?, "journey welcome was changed outside `apply`, by mia")?;
     ensure!(pull(&cli).await?.1 == edited);
 
     // Drift that was kept must be reported again by the next `apply`.
     says(&bench.run(0, &keep).await?, "1 change applied")?;
-    let again = cli
-        .json(&["apply", &site, "--prune", "--on-drift", "keep"])
-        .await?;
+    let again = cli.json(&["apply", &site, "--prune", "--on-drift", "keep"]).await?;
     let drift = again["drift"].as_array().into_iter().flatten();
     let keys = ["editor", "change", "kind", "name"];
-    let found = BTreeSet::from_iter(drift.map(|one| {
-        keys.map(|key| one[key].as_str().unwrap_or_default())
-            .join(" ")
-    }));
+    let found = BTreeSet::from_iter(
+        drift.map(|one| keys.map(|key| one[key].as_str().unwrap_or_default()).join(" ")),
+    );
     let expected = BTreeSet::from_iter(EDITS.iter().map(|(_, drift)| format!("mia {drift}")));
     ensure!(found == expected, "{found:#?}");
     for texts in [&mut edited, &mut deployed] {
-        texts
-            .entry("titles.yaml".to_owned())
-            .or_default()
-            .push_str("web.visit: Visited\n");
+        texts.entry("titles.yaml".to_owned()).or_default().push_str("web.visit: Visited\n");
     }
     ensure!(pull(&cli).await?.1 == edited);
 
-    says(
-        &bench.run(0, &apply).await?,
-        "warning: hook form was deleted outside `apply`, by mia",
-    )?;
+    says(&bench.run(0, &apply).await?, "warning: hook form was deleted outside `apply`, by mia")?;
     ensure!(pull(&cli).await?.1 == deployed);
     says(&bench.run(0, &stop).await?, "no changes")
 }
@@ -111,33 +93,18 @@ async fn records_need_the_permission_to_change_their_definitions() -> Result<()>
     let files = Files::new()?;
     let guarded = Guarded::start_with(2, files.setup()).await?;
     files.write("site/templates/a.md", "Subject: One\n\nHello\n")?;
-    let (site, edit) = (
-        files.path("site"),
-        files.write("mine/templates/a.md", "Subject: Two\n\nHello\n")?,
-    );
-    let writer = guarded
-        .token_with("default", &["journeys.read", "journeys.publish"])
-        .await?;
+    let (site, edit) =
+        (files.path("site"), files.write("mine/templates/a.md", "Subject: Two\n\nHello\n")?);
+    let writer = guarded.token_with("default", &["journeys.read", "journeys.publish"]).await?;
     let reader = guarded.token_with("default", &["journeys.read"]).await?;
-    let (stop, adopt) = (
-        ["apply", &site, "--on-drift", "stop"],
-        ["apply", &files.path("mine")],
-    );
+    let (stop, adopt) = (["apply", &site, "--on-drift", "stop"], ["apply", &files.path("mine")]);
     guarded.ends(&writer, 0, &stop).await?;
-    guarded
-        .ends(&writer, 0, &["template", "put", "a", &edit])
-        .await?;
+    guarded.ends(&writer, 0, &["template", "put", "a", &edit]).await?;
     says(&guarded.ends(&reader, 0, &adopt).await?, "no changes")?;
-    says(
-        &guarded.ends(&writer, 1, &stop).await?,
-        "template a was changed",
-    )?;
+    says(&guarded.ends(&writer, 1, &stop).await?, "template a was changed")?;
     // Once a directory with the same edit has been applied, the edit no longer counts as drift.
     says(&guarded.ends(&writer, 0, &adopt).await?, "no changes")?;
-    says(
-        &guarded.ends(&writer, 0, &stop).await?,
-        "updated template a",
-    )
+    says(&guarded.ends(&writer, 0, &stop).await?, "updated template a")
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -148,9 +115,7 @@ async fn one_directory_serves_several_workspaces() -> Result<()> {
     let file = bench.files.write("site/endpoints/crm.yaml", text)?;
     let site = bench.files.path("site");
     says(
-        &bench
-            .run(1, &format!("apply {site} --workspace other"))
-            .await?,
+        &bench.run(1, &format!("apply {site} --workspace other")).await?,
         "crm.yaml:3:3: error: `per_workspace` has no value for `other`",
     )?;
     for (workspace, flag, url) in [
@@ -158,34 +123,19 @@ async fn one_directory_serves_several_workspaces() -> Result<()> {
         ("staging", "", "/test"),
         ("other", "--values-for staging", "/test"),
     ] {
-        bench
-            .run(0, &format!("apply {site} --workspace {workspace} {flag}"))
-            .await?;
-        says(
-            &bench
-                .run(0, &format!("endpoint show crm --workspace {workspace}"))
-                .await?,
-            url,
-        )?;
+        bench.run(0, &format!("apply {site} --workspace {workspace} {flag}")).await?;
+        says(&bench.run(0, &format!("endpoint show crm --workspace {workspace}")).await?, url)?;
     }
     ensure!(bench.client.endpoints().await?[0].attempts == 5);
     bench.run(0, &format!("pull {site}")).await?;
-    bench
-        .run(0, "endpoint put crm --url http://127.0.0.1:9/new")
-        .await?;
-    says(
-        &bench.run(1, &format!("pull {site} --force")).await?,
-        "not overwritten",
-    )?;
+    bench.run(0, "endpoint put crm --url http://127.0.0.1:9/new").await?;
+    says(&bench.run(1, &format!("pull {site} --force")).await?, "not overwritten")?;
     ensure!(std::fs::read_to_string(file)? == text);
     bench.files.write(
         "site/journeys/trial.yaml",
         &TRIAL.replace("days: 3", "days: { per_workspace: { default: 3 } }"),
     )?;
-    says(
-        &bench.run(1, &format!("apply {site}")).await?,
-        "a journey cannot use `per_workspace`",
-    )
+    says(&bench.run(1, &format!("apply {site}")).await?, "a journey cannot use `per_workspace`")
 }
 
 const TRIAL: &str = "journey: trial
@@ -209,52 +159,26 @@ async fn templates_are_checked_against_every_version_in_use() -> Result<()> {
     };
     let is_quiet = |printed: String| !printed.contains("does not provide");
     ensure!(is_quiet(deploy("kind", "vars.kind").await?));
-    ensure!(
-        is_quiet(deploy("plan", "vars.plan").await?),
-        "nobody is on version 1"
-    );
+    ensure!(is_quiet(deploy("plan", "vars.plan").await?), "nobody is on version 1");
     send(&bench.client, signal("app.signup", &customer("ann"), "1")).await?;
     let old = "`vars.tier`, which version 2 of journey `trial` does not provide";
     let printed = deploy("tier", "vars.tier").await?;
     ensure!(printed.matches(old).count() == 1, "{printed}");
     let publish = format!("journey publish {site}/journeys/trial.yaml");
     says(&bench.run(0, &publish).await?, old)?;
-    ensure!(is_quiet(
-        deploy("tier", "vars.tier | default: vars.plan").await?
-    ));
-    bench
-        .run(
-            0,
-            "journey rollback trial --to 2 --reason mistake --yes --wait",
-        )
-        .await?;
+    ensure!(is_quiet(deploy("tier", "vars.tier | default: vars.plan").await?));
+    bench.run(0, "journey rollback trial --to 2 --reason mistake --yes --wait").await?;
     files.write("site/templates/bye.md", "Subject: {{ vars.tier }}\n\nBye\n")?;
-    says(
-        &bench
-            .run(1, &format!("apply {site} --on-drift keep"))
-            .await?,
-        old,
-    )?;
+    says(&bench.run(1, &format!("apply {site} --on-drift keep")).await?, old)?;
     says(&deploy("tier", "vars.tier").await?, old)?;
 
     for (name, text, value) in [
         ("brand", "{{ content }} {{ vars.nope }}", "vars.nope"),
-        (
-            "bye.de",
-            "Subject: {{ action.score.result }}\n\nHallo",
-            "action.score",
-        ),
-        (
-            "bye.de",
-            "Subject: Hallo\n\n{{ Shop.Order.total }}",
-            "Shop.Order.total",
-        ),
+        ("bye.de", "Subject: {{ action.score.result }}\n\nHallo", "action.score"),
+        ("bye.de", "Subject: Hallo\n\n{{ Shop.Order.total }}", "Shop.Order.total"),
     ] {
         let put = format!("template put {name} {}", files.write("new.md", text)?);
-        says(
-            &bench.run(0, &put).await?,
-            &format!("`{name}` reads `{value}`, which version 3"),
-        )?;
+        says(&bench.run(0, &put).await?, &format!("`{name}` reads `{value}`, which version 3"))?;
     }
     says(
         &bench.run(0, &publish).await?,

@@ -75,16 +75,8 @@ fn suppression(n: usize) -> Suppression {
     let email = format!("{}@example.com", &random_hex("address", n)[..14]);
     let bounce = "550 5.1.1 The recipient's mailbox does not exist";
     let (address, reason, note) = match n % 10 {
-        9 => (
-            format!("+1212{}", 2_000_000 + n),
-            SuppressionReason::Unsubscribed,
-            "",
-        ),
-        8 => (
-            hashed_address(WORKSPACE, &email),
-            SuppressionReason::Unsubscribed,
-            "",
-        ),
+        9 => (format!("+1212{}", 2_000_000 + n), SuppressionReason::Unsubscribed, ""),
+        8 => (hashed_address(WORKSPACE, &email), SuppressionReason::Unsubscribed, ""),
         6 | 7 => (email, SuppressionReason::HardBounce, bounce),
         _ => (email, SuppressionReason::Unsubscribed, ""),
     };
@@ -143,12 +135,9 @@ async fn fill(dir: PathBuf) -> Result<()> {
         ..HostConfig::default()
     };
     let host = Host::open(config).await?;
-    let group = host
-        .join_group(GroupId::CATALOG, machine.clone(), 0)
-        .await?;
+    let group = host.join_group(GroupId::CATALOG, machine.clone(), 0).await?;
     let mut role = group.role();
-    role.wait_for(|role| matches!(role, Role::Owner { .. }))
-        .await?;
+    role.wait_for(|role| matches!(role, Role::Owner { .. })).await?;
     let catalog = Catalog::new(machine, group, "");
     let cluster = catalog.facts().context("no cluster")?.cluster;
     for unit in 0..scaled(1) {
@@ -159,9 +148,7 @@ async fn fill(dir: PathBuf) -> Result<()> {
             updates: numbers(ERASURES).map(|n| erasure(n, &cluster)).collect(),
             ..Default::default()
         });
-        catalog
-            .change_unviewed("test", patience(), |_| Ok(Some(change)))
-            .await?;
+        catalog.change_unviewed("test", patience(), |_| Ok(Some(change))).await?;
     }
     catalog.group().checkpoint_now().await??;
     host.close().await;
@@ -211,17 +198,10 @@ async fn a_large_catalog_takes_opt_outs_and_erasures_and_is_restored() -> Result
 
     let (client, cli) = (server.client()?, server.commands());
     let (new, erased) = (suppression(scaled(SUPPRESSIONS)), suppression(6).address);
-    ensure!(
-        client
-            .add_suppressions(vec![new.clone()], "ann")
-            .await?
-            .added
-            == 1
-    );
+    ensure!(client.add_suppressions(vec![new.clone()], "ann").await?.added == 1);
     let customer = format!("email={erased}");
     let flags = ["--reason", "ticket", "--allow-unknown", "--yes"];
-    cli.ends(0, &[&["customer", "erase", &customer], &flags[..]].concat())
-        .await?;
+    cli.ends(0, &[&["customer", "erase", &customer], &flags[..]].concat()).await?;
     let place = server.scratch().join("backups").display().to_string();
     cli.ends(0, &["backup", "now", "--to", &place]).await?;
     report(&server, "backed up").await?;
@@ -237,10 +217,8 @@ async fn a_large_catalog_takes_opt_outs_and_erasures_and_is_restored() -> Result
     let client = server.client()?;
     let hashed = hashed_address(WORKSPACE, &erased);
     for address in [new.address, hashed, suppression(9).address] {
-        let request = v1::ListSuppressionsRequest {
-            address: address.clone(),
-            ..Default::default()
-        };
+        let request =
+            v1::ListSuppressionsRequest { address: address.clone(), ..Default::default() };
         let listed = client.suppressions(request).await?.suppressions;
         ensure!(listed.len() == 1, "{address}: {listed:?}");
     }

@@ -21,15 +21,10 @@ async fn oversized_files_and_streams_are_refused() -> Result<()> {
         ("contact put", "-"),
         ("journey lint", "/dev/zero"),
     ] {
-        let mut command = server
-            .commands()
-            .command(words.split(' ').chain([source]))?;
+        let mut command = server.commands().command(words.split(' ').chain([source]))?;
         let output = command.stdin(File::open(&path)?).output()?;
         ensure!(!output.status.success(), "{words}");
-        says(
-            &String::from_utf8_lossy(&output.stderr),
-            "the limit is 16 MiB",
-        )?;
+        says(&String::from_utf8_lossy(&output.stderr), "the limit is 16 MiB")?;
     }
     Ok(())
 }

@@ -14,13 +14,8 @@ use std::time::Duration;
 
 const PATIENCE: Duration = Duration::from_secs(180);
 const CUSTOMERS: u64 = 120;
-const SAMPLE_JOURNEYS: [&str; 5] = [
-    "abandoned_cart",
-    "home_loan",
-    "onboarding",
-    "property_sale",
-    "webinar",
-];
+const SAMPLE_JOURNEYS: [&str; 5] =
+    ["abandoned_cart", "home_loan", "onboarding", "property_sale", "webinar"];
 
 /// A server that is killed when it is dropped.
 struct Running {
@@ -107,10 +102,7 @@ async fn the_sample_company_is_loaded_once_and_stays_alive() -> Result<()> {
     ensure!(audiences.iter().all(|a| a.members > 0), "{audiences:?}");
     ensure!(audiences.iter().any(|a| a.journeys == ["win_back"]));
     let broadcast = client.broadcast("new_listings").await?;
-    ensure!(
-        broadcast.counts.unwrap_or_default().sent > 0,
-        "{broadcast:?}"
-    );
+    ensure!(broadcast.counts.unwrap_or_default().sent > 0, "{broadcast:?}");
     let sales = sojourn_client::wire::RunDashboardRequest {
         name: "sales".to_owned(),
         ..Default::default()
@@ -141,10 +133,7 @@ async fn the_sample_company_is_loaded_once_and_stays_alive() -> Result<()> {
 
     let again = command("demo", folder.path())?.arg("--once").output()?;
     ensure!(again.status.success(), "{again:?}");
-    says(
-        &String::from_utf8(again.stderr)?,
-        "Continuing with the sample data",
-    )?;
+    says(&String::from_utf8(again.stderr)?, "Continuing with the sample data")?;
     says(&String::from_utf8(again.stdout)?, "33 % (1 of 3)")
 }
 
@@ -152,19 +141,14 @@ async fn the_sample_company_is_loaded_once_and_stays_alive() -> Result<()> {
 async fn a_real_relay_gets_no_sample_email() -> Result<()> {
     let (folder, relay) = (tempfile::tempdir()?, MailRelay::listen(0).await?);
     let mut demo = command("demo", folder.path())?;
-    demo.env("SOJOURN_EMAIL__RELAY", relay.url())
-        .env("SOJOURN_EMAIL__FROM", "shop@example.org");
+    demo.env("SOJOURN_EMAIL__RELAY", relay.url()).env("SOJOURN_EMAIL__FROM", "shop@example.org");
     let (_demo, client) = start(&mut demo, folder.path()).await?;
     let request = wire::ListSuppressionsRequest::default();
     ensure!(client.suppressions(request).await?.total == CUSTOMERS);
-    until(
-        "a loan applicant's email is skipped",
-        PATIENCE,
-        async || {
-            let messages = client.report("home_loan", None).await?.messages;
-            Ok(messages.iter().any(|m| m.skipped > 0).then_some(()))
-        },
-    )
+    until("a loan applicant's email is skipped", PATIENCE, async || {
+        let messages = client.report("home_loan", None).await?.messages;
+        Ok(messages.iter().any(|m| m.skipped > 0).then_some(()))
+    })
     .await?;
     ensure!(relay.asked().is_empty());
     Ok(())

@@ -11,9 +11,7 @@ use sojourn_chaos_tests::{binary, cli};
 fn without_times(output: &str) -> Vec<&str> {
     let is_time = |word: &str| word.starts_with("20") && word.ends_with('Z');
     let words = output.split_whitespace();
-    words
-        .map(|word| if is_time(word) { "TIME" } else { word })
-        .collect()
+    words.map(|word| if is_time(word) { "TIME" } else { word }).collect()
 }
 
 #[tokio::test]
@@ -55,22 +53,14 @@ fn the_manual_for_operators_can_be_followed() -> Result<()> {
     for name in ["operate.md", "backups.md", "upgrading.md", "recovery.md"] {
         page += &std::fs::read_to_string(binary::workspace().join("docs/production").join(name))?;
     }
-    let blocks = page
-        .split("```sh\n")
-        .skip(1)
-        .filter_map(|rest| rest.split("```").next());
-    let script = format!(
-        "trap 'kill $(jobs -p) 2>/dev/null || true' EXIT\n{}",
-        blocks.collect::<String>()
-    );
+    let blocks = page.split("```sh\n").skip(1).filter_map(|rest| rest.split("```").next());
+    let script =
+        format!("trap 'kill $(jobs -p) 2>/dev/null || true' EXIT\n{}", blocks.collect::<String>());
     let folder = tempfile::tempdir()?;
     let programs = binary::sojourn()?.parent().context("it is in a folder")?;
     let status = std::process::Command::new("timeout")
         .args(["400", "bash", "-evc", &script])
-        .env(
-            "PATH",
-            format!("{}:{}", programs.display(), std::env::var("PATH")?),
-        )
+        .env("PATH", format!("{}:{}", programs.display(), std::env::var("PATH")?))
         .env("XDG_CONFIG_HOME", folder.path())
         .current_dir(folder.path())
         .status()?;

@@ -44,15 +44,8 @@ async fn delays_appear_in_the_metrics_and_clear_again() -> Result<()> {
     let setup = Setup::default().with_faults();
     let (server, hook) = (Server::start(setup).await?, Hook::listen(b"none").await?);
     let client = server.client()?;
-    let endpoint = Endpoint {
-        name: "hook".into(),
-        url: hook.url().into(),
-        ..Endpoint::default()
-    };
-    let throttled = Endpoint {
-        rate: 0.01,
-        ..endpoint.clone()
-    };
+    let endpoint = Endpoint { name: "hook".into(), url: hook.url().into(), ..Endpoint::default() };
+    let throttled = Endpoint { rate: 0.01, ..endpoint.clone() };
     client.put_endpoint(throttled, "test").await?;
     publish(&client, PING).await?;
     publish(&client, TICK).await?;
@@ -60,10 +53,7 @@ async fn delays_appear_in_the_metrics_and_clear_again() -> Result<()> {
     for who in [&ada, &customer("ben"), &customer("cy")] {
         send(&client, signal("p.ping", who, "1")).await?;
     }
-    reaches(&server, "sojourn_signal_duration_seconds_count", |n| {
-        n >= 3.0
-    })
-    .await?;
+    reaches(&server, "sojourn_signal_duration_seconds_count", |n| n >= 3.0).await?;
     reaches(&server, QUEUE_AGE, |age| age > 0.5).await?;
     client.put_endpoint(endpoint, "test").await?;
     reaches(&server, QUEUE_AGE, |age| age == 0.0).await?;
@@ -76,39 +66,18 @@ async fn delays_appear_in_the_metrics_and_clear_again() -> Result<()> {
     server.faults()?.sync_takes(Duration::from_millis(600))?;
     send(&client, signal("p.ping", &customer("di"), "1")).await?;
     server.faults()?.sync_takes(Duration::ZERO)?;
-    reaches(&server, "sojourn_timer_lateness_seconds_sum", |late| {
-        late > 1.0
-    })
-    .await?;
-    reaches(&server, "sojourn_signal_duration_seconds_sum", |took| {
-        took > 0.5
-    })
-    .await?;
+    reaches(&server, "sojourn_timer_lateness_seconds_sum", |late| late > 1.0).await?;
+    reaches(&server, "sojourn_signal_duration_seconds_sum", |took| took > 0.5).await?;
     send(&client, signal("p.stop", &ada, "3")).await?;
     reaches(&server, OVERDUE, |late| late == 0.0).await?;
-    reaches(&server, "process_resident_memory_bytes", |bytes| {
-        bytes > 1e7
-    })
-    .await?;
+    reaches(&server, "process_resident_memory_bytes", |bytes| bytes > 1e7).await?;
 
-    server
-        .commands()
-        .ends(1, &["journey", "show", "unknown"])
-        .await?;
+    server.commands().ends(1, &["journey", "show", "unknown"]).await?;
     server.http("/hooks/a-secret").await?;
     let (_, metrics) = server.http("/metrics").await?;
-    says(
-        &metrics,
-        r#"sojourn_requests_total{code="NotFound",method="Journeys/"#,
-    )?;
-    says(
-        &metrics,
-        r#"sojourn_request_duration_seconds_count{method="Journeys/Publish"}"#,
-    )?;
-    says(
-        &metrics,
-        r#"sojourn_request_duration_seconds_count{method="/hooks/{token}"} 1"#,
-    )?;
+    says(&metrics, r#"sojourn_requests_total{code="NotFound",method="Journeys/"#)?;
+    says(&metrics, r#"sojourn_request_duration_seconds_count{method="Journeys/Publish"}"#)?;
+    says(&metrics, r#"sojourn_request_duration_seconds_count{method="/hooks/{token}"} 1"#)?;
     ensure!(!metrics.contains("a-secret"));
     for name in ["sojourn_problems{kind", "sojourn_notices{kind"] {
         for selector in RULES.split(name).skip(1) {

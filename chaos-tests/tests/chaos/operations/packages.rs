@@ -45,26 +45,17 @@ async fn notified(manager: &UnixDatagram, expected: &str) -> Result<()> {
 async fn dpkg(root: &Path, action: &str, package: &str) -> Result<String> {
     let (at, log) = (text(root), text(&root.join("dpkg.log")));
     let mut dpkg = command("fakeroot", &["dpkg", "--root", &at, "--log", &log]);
-    dpkg.args([
-        "--force-depends,script-chrootless,bad-path,unsafe-io",
-        action,
-        package,
-    ]);
+    dpkg.args(["--force-depends,script-chrootless,bad-path,unsafe-io", action, package]);
     exits(0, dpkg).await
 }
 
 /// Starts the unit's command on the scratch root, in a network namespace of its own.
 fn start_service(root: &Path, notify: &Path) -> Result<Child> {
     let unit = std::fs::read_to_string(root.join("usr/lib/systemd/system/sojourn.service"))?;
-    let line = unit
-        .lines()
-        .find_map(|line| line.strip_prefix("ExecStart="));
+    let line = unit.lines().find_map(|line| line.strip_prefix("ExecStart="));
     let line = format!(" {}", line.context("no ExecStart")?).replace(" /", " ./");
     let script = format!("ip link set lo up && exec {line}");
-    let mut service = command(
-        "unshare",
-        &["--map-root-user", "--net", "sh", "-c", &script],
-    );
+    let mut service = command("unshare", &["--map-root-user", "--net", "sh", "-c", &script]);
     service.current_dir(root).env("NOTIFY_SOCKET", notify);
     service.env("SOJOURN_DATA__DIR", "var/lib/sojourn");
     service.env("SOJOURN_CLUSTER__SHARDS", "2");
@@ -92,10 +83,7 @@ async fn the_package_installs_starts_upgrades_and_is_purged_without_touching_dat
     };
     let installed = dpkg(&root, "--install", &build("1").await?).await?;
     says(&installed, "systemctl enable --now sojourn")?;
-    says(
-        &std::fs::read_to_string(root.join("etc/passwd"))?,
-        "sojourn:",
-    )?;
+    says(&std::fs::read_to_string(root.join("etc/passwd"))?, "sojourn:")?;
     let config = root.join("etc/sojourn/sojourn.toml");
     assert_eq!(config.metadata()?.permissions().mode() & 0o777, 0o640);
     let data = root.join("var/lib/sojourn");
@@ -107,10 +95,7 @@ async fn the_package_installs_starts_upgrades_and_is_purged_without_touching_dat
     std::fs::write(&relocated, unit.replace("ExecStart=", &start))?;
     let verified = command("systemd-analyze", &["verify", &text(&relocated)]).output()?;
     let complaints = String::from_utf8_lossy(&verified.stderr);
-    assert!(
-        verified.status.success() && !complaints.contains("sojourn"),
-        "{complaints}"
-    );
+    assert!(verified.status.success() && !complaints.contains("sojourn"), "{complaints}");
 
     let notify = scratch.path().join("notify");
     let manager = UnixDatagram::bind(&notify)?;

@@ -37,8 +37,7 @@ const STEPS: [&str; 4] = ["placed", "paid", "shipped", "delivered"];
 /// Sets a quota, and a time zone in which it is noon, so that the day does not end during the test.
 async fn limit(cli: &Cli, quota: &str, limit: u32) -> Result<()> {
     let zone = format!("Etc/GMT{:+}", now() / HOUR % 24 - 12);
-    cli.ends(0, &["workspace", "update", "--time-zone", &zone])
-        .await?;
+    cli.ends(0, &["workspace", "update", "--time-zone", &zone]).await?;
     raise(cli, quota, limit).await
 }
 
@@ -94,23 +93,14 @@ async fn moves_wait_through_restarts_and_continue_in_order_the_next_day() -> Res
         step(&client, name, "bob").await?;
     }
     let usage = until_used(&cli, "moves_per_day", 4).await?;
-    ensure!(
-        usage["warning"] == true && usage["reached"] == false,
-        "{usage}"
-    );
+    ensure!(usage["warning"] == true && usage["reached"] == false, "{usage}");
     let (_, metrics) = server.http("/metrics").await?;
-    says(
-        &metrics,
-        "sojourn_quota_warning{quota=\"moves_per_day\",workspace=\"default\"} 1",
-    )?;
+    says(&metrics, "sojourn_quota_warning{quota=\"moves_per_day\",workspace=\"default\"} 1")?;
 
     step(&client, "shipped", "bob").await?;
     let held = step(&client, "delivered", "bob").await?;
     ensure!(is_held(&held), "{held:?}");
-    says(
-        &held.notes.join(" "),
-        "has reached its quota of 5 moves per day",
-    )?;
+    says(&held.notes.join(" "), "has reached its quota of 5 moves per day")?;
     let why = "execution why --journey order --customer id=bob".split(' ');
     let why = cli.json(&why.collect::<Vec<_>>()).await?;
     says(&why["quota"].to_string(), "5 moves per day")?;
@@ -206,23 +196,14 @@ async fn a_signal_that_cannot_be_queued_stays_with_its_sender() -> Result<()> {
     }
     // Ada's queued signals will end her first execution. Her second order would be lost in that queue, so it must be rejected.
     let second = order("placed", "ada").id("second");
-    says(
-        &turned_away(&client, second.clone()).await?,
-        "overloaded: quota",
-    )?;
+    says(&turned_away(&client, second.clone()).await?, "overloaded: quota")?;
 
     step(&client, "placed", "bob").await?;
     let large = |name: &str| order(name, "bob").data(&json!({ "text": "x".repeat(150_000) }));
     ensure!(is_held(&send(&client, large("paid")?).await?));
-    says(
-        &turned_away(&client, large("shipped")?).await?,
-        "overloaded: quota",
-    )?;
+    says(&turned_away(&client, large("shipped")?).await?, "overloaded: quota")?;
     // This small signal would fit in the queue, but must not overtake the one that was just rejected.
-    says(
-        &turned_away(&client, order("delivered", "bob")).await?,
-        "overloaded: quota",
-    )?;
+    says(&turned_away(&client, order("delivered", "bob")).await?, "overloaded: quota")?;
     opt_out(&client, "bob").await?;
 
     raise(&cli, "--moves-per-day", 0).await?;
@@ -254,11 +235,7 @@ async fn actions_stay_pending_and_run_in_order_when_the_quota_is_raised() -> Res
     let hook = Hook::listen(b"").await?;
     let mut server = Server::start(Setup::default()).await?;
     let (client, cli) = (server.client()?, server.commands());
-    let endpoint = Endpoint {
-        name: "crm".into(),
-        url: hook.url().into(),
-        ..Endpoint::default()
-    };
+    let endpoint = Endpoint { name: "crm".into(), url: hook.url().into(), ..Endpoint::default() };
     client.put_endpoint(endpoint, "test").await?;
     publish(&client, NOTIFY).await?;
     limit(&cli, "--actions-per-day", 1).await?;
@@ -275,10 +252,7 @@ async fn actions_stay_pending_and_run_in_order_when_the_quota_is_raised() -> Res
     until_used(&cli, "actions_per_day", 1).await?;
     ensure!(bodies() == [1], "{:?}", bodies());
     let why = "execution why --journey notify --customer id=ada".split(' ');
-    says(
-        &cli.ends(0, &why.collect::<Vec<_>>()).await?,
-        "actions per day",
-    )?;
+    says(&cli.ends(0, &why.collect::<Vec<_>>()).await?, "actions per day")?;
     let worker = client.worker(["score"]).run(|_| async { Ok(json!(7)) });
     let raised = async {
         raise(&cli, "--actions-per-day", 3).await?;
@@ -342,10 +316,7 @@ async fn journeys_beyond_the_quota_are_refused_but_new_versions_are_not() -> Res
     let second = ORDER.replace("journey: order", "journey: second");
     let refused = client.publish(&second, "test").await.err();
     let refused = refused.context("the second journey was published")?;
-    says(
-        &refused.to_string(),
-        "has reached its quota of journeys (1)",
-    )?;
+    says(&refused.to_string(), "has reached its quota of journeys (1)")?;
     raise(&cli, "--journeys", 2).await?;
     publish(&client, &second).await
 }

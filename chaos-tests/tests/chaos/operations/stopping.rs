@@ -33,11 +33,7 @@ async fn sigterm_answers_what_is_in_flight_and_the_next_start_is_quick() -> Resu
     .await?;
     let begun = Instant::now();
     let status = server.stop().await?;
-    ensure!(
-        status.code() == Some(0),
-        "it ended with {status}: {}",
-        server.stderr()
-    );
+    ensure!(status.code() == Some(0), "it ended with {status}: {}", server.stderr());
     ensure!(begun.elapsed() < STOP, "it took {:?}", begun.elapsed());
     let took = server.again().await?;
     ensure!(took < Duration::from_secs(20), "the start took {took:?}");
@@ -51,11 +47,7 @@ async fn sigterm_answers_what_is_in_flight_and_the_next_start_is_quick() -> Resu
     }
     acknowledged_is_never_lost(&client, &receipts).await?;
     let now = figures(&client, "short").await?;
-    ensure!(
-        now.report.started == 600 && now.executions.len() == 600,
-        "{:?}",
-        now.report
-    );
+    ensure!(now.report.started == 600 && now.executions.len() == 600, "{:?}", now.report);
     // Restart again, this time with no log entries to replay.
     server.stop().await?;
     server.again().await?;
@@ -72,14 +64,8 @@ async fn a_second_server_on_the_same_folder_is_refused() -> Result<()> {
     let output = tokio::task::spawn_blocking(move || second.output()).await??;
     ensure!(!output.status.success(), "a second server ran");
     let stderr = String::from_utf8_lossy(&output.stderr).into_owned();
-    let error = stderr
-        .lines()
-        .find(|l| l.starts_with("error:"))
-        .context("it says why")?;
-    ensure!(
-        error.contains("another process has it open") && error.contains("--data"),
-        "{error}"
-    );
+    let error = stderr.lines().find(|l| l.starts_with("error:")).context("it says why")?;
+    ensure!(error.contains("another process has it open") && error.contains("--data"), "{error}");
     // The first server is unaffected.
     ensure!(client.journeys().await?.len() == 1);
     Ok(())
@@ -103,10 +89,7 @@ async fn a_starting_node_is_alive_and_can_be_stopped() -> Result<()> {
     ensure!(alive.await? == (200, "ok\n".to_owned()));
     for path in ["/ready/node", "/ready", "/metrics"] {
         let (code, why) = server.http(path).await?;
-        ensure!(
-            code == 503 && why.contains("starting"),
-            "{path}: {code} {why}"
-        );
+        ensure!(code == 503 && why.contains("starting"), "{path}: {code} {why}");
     }
     let begun = Instant::now();
     let status = server.stop().await?;

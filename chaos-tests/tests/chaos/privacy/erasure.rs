@@ -64,8 +64,7 @@ const LISTS: [&[&str]; 10] = [
 
 pub async fn open_shop(client: &Client, cli: &Cli, crm: &Hook) -> Result<()> {
     link_identifiers(client).await?;
-    cli.ends(0, &["endpoint", "put", "crm", "--url", crm.url()])
-        .await?;
+    cli.ends(0, &["endpoint", "put", "crm", "--url", crm.url()]).await?;
     publish(client, SHOP).await
 }
 
@@ -77,28 +76,17 @@ pub async fn meet_ada(client: &Client, cli: &Cli) -> Result<[Signal; 2]> {
     send(client, signal("shop.closed", "2", ADA_VISITOR)).await?;
     let all = format!("{ADA_VISITOR} {ADA_EMAIL} {ADA}");
     let name = json!({ "name": WORDS[4] });
-    let timed = signal("shop.opened", "3", &all)
-        .attributes(&name)?
-        .time(jiff::Timestamp::now());
+    let timed = signal("shop.opened", "3", &all).attributes(&name)?.time(jiff::Timestamp::now());
     send(client, timed.clone()).await?;
     send(client, signal("shop.asked", "4", ADA_EMAIL)).await?;
     let untimed = signal("shop.asked", WORDS[5], ADA_VISITOR).data(&data)?;
     send(client, untimed.clone()).await?;
     let address = &ADA_EMAIL["email=".len()..];
-    cli.ends(0, &["suppression", "add", address, "--note", WORDS[6]])
-        .await?;
+    cli.ends(0, &["suppression", "add", address, "--note", WORDS[6]]).await?;
 
     // Bob uses a phone that Ada has used, so his record names her as its owner.
-    send(
-        client,
-        signal("shop.seen", "5", &format!("{ADA} visitor=family-phone")),
-    )
-    .await?;
-    let receipt = send(
-        client,
-        signal("shop.opened", "1", "crm=bob visitor=family-phone"),
-    )
-    .await?;
+    send(client, signal("shop.seen", "5", &format!("{ADA} visitor=family-phone"))).await?;
+    let receipt = send(client, signal("shop.opened", "1", "crm=bob visitor=family-phone")).await?;
     says(&receipt.notes.join("\n"), WORDS[0])?;
     Ok([timed, untimed])
 }
@@ -128,9 +116,7 @@ pub async fn ada_is_gone(client: &Client, cli: &Cli) -> Result<()> {
         Ok(left.is_empty().then_some(()))
     });
     gone.await.with_context(|| format!("{left:?}"))?;
-    let timeline = cli
-        .ends(0, &["execution", "timeline", "--customer", "crm=bob"])
-        .await?;
+    let timeline = cli.ends(0, &["execution", "timeline", "--customer", "crm=bob"]).await?;
     says(&timeline, "shop.opened")
 }
 
@@ -143,21 +129,10 @@ pub async fn is_refused(client: &Client, signal: Signal) -> Result<()> {
 
 /// Erases a customer with `--now`, and returns the receipt's ID.
 pub async fn erase(cli: &Cli, customer: &str) -> Result<String> {
-    let receipt = cli
-        .json(&[
-            "customer",
-            "erase",
-            customer,
-            "--reason",
-            "ticket 4711",
-            "--now",
-        ])
-        .await?;
+    let receipt =
+        cli.json(&["customer", "erase", customer, "--reason", "ticket 4711", "--now"]).await?;
     ensure!(receipt["erased_at"].is_string(), "{receipt}");
-    Ok(receipt["id"]
-        .as_str()
-        .context("the receipt's ID")?
-        .to_owned())
+    Ok(receipt["id"].as_str().context("the receipt's ID")?.to_owned())
 }
 
 pub async fn until_receipt(
@@ -181,12 +156,7 @@ pub fn is_complete(receipt: &Value) -> bool {
 /// Checks that no file of a stopped node contains Ada's data.
 pub fn disk_is_clean(server: &Server, chunks: &[Vec<u8>]) -> Result<()> {
     let found = search(&server.data(), &WORDS, chunks)?;
-    ensure!(
-        found.places.is_empty(),
-        "{}: {:?}",
-        server.data().display(),
-        found.places
-    );
+    ensure!(found.places.is_empty(), "{}: {:?}", server.data().display(), found.places);
     Ok(())
 }
 
@@ -194,11 +164,7 @@ pub fn disk_is_clean(server: &Server, chunks: &[Vec<u8>]) -> Result<()> {
 async fn crowd(client: &Client, stop: &AtomicBool) -> Result<usize> {
     let mut count = 0;
     while !stop.load(Ordering::Relaxed) {
-        let next = signal(
-            "shop.opened",
-            "1",
-            &format!("crm=c{count} visitor=v{count}"),
-        );
+        let next = signal("shop.opened", "1", &format!("crm=c{count} visitor=v{count}"));
         until("a signal is acknowledged", WHOLE, async || {
             let outcome = client.send(next.clone()).await;
             Ok(matches!(outcome, Ok(Outcome::Done(_))).then_some(()))
@@ -213,10 +179,7 @@ async fn crowd(client: &Client, stop: &AtomicBool) -> Result<usize> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
 async fn under_load_with_a_node_away_no_file_or_restore_keeps_the_customer() -> Result<()> {
-    let setup = Setup {
-        shards: 2,
-        ..Setup::default()
-    };
+    let setup = Setup { shards: 2, ..Setup::default() };
     let mut cluster = Cluster::start(3, setup.many_checkpoints()).await?;
     let (client, cli) = (cluster.client()?, cluster.commands());
     let crm = Hook::listen(b"").await?;
@@ -225,12 +188,7 @@ async fn under_load_with_a_node_away_no_file_or_restore_keeps_the_customer() -> 
     let late = meet_ada(&client, &cli).await?;
     let shown = lists_with_ada(&cli).await?;
     ensure!(shown.len() == LISTS.len() - 1, "only {shown:?} show her");
-    let place = cluster
-        .node(0)
-        .scratch()
-        .join("backups")
-        .display()
-        .to_string();
+    let place = cluster.node(0).scratch().join("backups").display().to_string();
     cli.ends(0, &["backup", "now", "--to", &place]).await?;
 
     // Make the third node fetch Ada's example values from its peers' signal catalogues, in case it owns none of her records.
@@ -243,71 +201,53 @@ async fn under_load_with_a_node_away_no_file_or_restore_keeps_the_customer() -> 
     cluster.stop(2).await?;
     let before = search(&cluster.node(2).data(), &WORDS, &[])?;
     for store in ["log", "history", "checkpoints", "signal-catalogue"] {
-        ensure!(
-            before.places.contains(store),
-            "only {:?} hold her",
-            before.places
-        );
+        ensure!(before.places.contains(store), "only {:?} hold her", before.places);
     }
 
     let stop = AtomicBool::new(false);
-    let story = async {
-        // Whichever node owns the catalog, one of these requests is forwarded to it.
-        let nobody = ["customer", "erase", "crm=nobody", "--reason", "typo"];
-        for place in [0, 1] {
-            says(
-                &cluster.node(place).commands().ends(1, &nobody).await?,
-                "no customer",
-            )?;
-        }
-        let id = erase(&cluster.node(1).commands(), ADA_EMAIL).await?;
-        for signal in late.clone() {
-            is_refused(&client, signal).await?;
-        }
-        let purged = |receipt: &Value| {
-            let nodes = receipt["nodes"].as_array().into_iter().flatten();
-            nodes.filter(|node| node["purged_at"].is_string()).count()
-        };
-        let waiting = until_receipt(&cli, &id, |receipt| purged(receipt) == 2).await?;
-        ensure!(waiting["state"] == "purging", "{waiting}");
-        says(&waiting.to_string(), "not responding")?;
-        cli.ends(1, &["customer", "erasure", &id, "--verify", ADA])
+    let story =
+        async {
+            // Whichever node owns the catalog, one of these requests is forwarded to it.
+            let nobody = ["customer", "erase", "crm=nobody", "--reason", "typo"];
+            for place in [0, 1] {
+                says(&cluster.node(place).commands().ends(1, &nobody).await?, "no customer")?;
+            }
+            let id = erase(&cluster.node(1).commands(), ADA_EMAIL).await?;
+            for signal in late.clone() {
+                is_refused(&client, signal).await?;
+            }
+            let purged = |receipt: &Value| {
+                let nodes = receipt["nodes"].as_array().into_iter().flatten();
+                nodes.filter(|node| node["purged_at"].is_string()).count()
+            };
+            let waiting = until_receipt(&cli, &id, |receipt| purged(receipt) == 2).await?;
+            ensure!(waiting["state"] == "purging", "{waiting}");
+            says(&waiting.to_string(), "not responding")?;
+            cli.ends(1, &["customer", "erasure", &id, "--verify", ADA]).await?;
+
+            // The node is killed once more while it catches up and purges.
+            cluster.again(2).await?;
+
+            let first_journal = cluster.node(2).data().join("history/0.jnl");
+            until("its purge is under way", WHOLE, async || {
+                Ok((!first_journal.exists()).then_some(()))
+            })
             .await?;
-
-        // The node is killed once more while it catches up and purges.
-        cluster.again(2).await?;
-
-        let first_journal = cluster.node(2).data().join("history/0.jnl");
-        until("its purge is under way", WHOLE, async || {
-            Ok((!first_journal.exists()).then_some(()))
-        })
-        .await?;
-        cluster.kill(2)?;
-        cluster.again(2).await?;
-        let receipt = until_receipt(&cli, &id, is_complete).await?;
-        stop.store(true, Ordering::Relaxed);
-        anyhow::Ok((id, receipt))
-    };
+            cluster.kill(2)?;
+            cluster.again(2).await?;
+            let receipt = until_receipt(&cli, &id, is_complete).await?;
+            stop.store(true, Ordering::Relaxed);
+            anyhow::Ok((id, receipt))
+        };
     let ((id, receipt), others) = tokio::try_join!(story, crowd(&client, &stop))?;
-    let covered = json!([
-        receipt["identifiers"],
-        receipt["executions"],
-        receipt["signals"]
-    ]);
+    let covered = json!([receipt["identifiers"], receipt["executions"], receipt["signals"]]);
     ensure!(covered == json!([4, 2, 6]), "{receipt}");
-    ensure!(
-        receipt["destinations"] == json!(["endpoint crm"]),
-        "{receipt}"
-    );
+    ensure!(receipt["destinations"] == json!(["endpoint crm"]), "{receipt}");
     ada_is_gone(&client, &cli).await?;
-    cli.ends(0, &["customer", "erasure", &id, "--verify", ADA])
-        .await?;
+    cli.ends(0, &["customer", "erasure", &id, "--verify", ADA]).await?;
     cluster.verify().await?;
     let report = cli.json(&["journey", "report", "shop"]).await?;
-    ensure!(
-        report["started"] == others + 3 && report["active"] == others + 1,
-        "{report}"
-    );
+    ensure!(report["started"] == others + 3 && report["active"] == others + 1, "{report}");
     says(&report["outcomes"].to_string(), "erased")?;
 
     for place in 0..3 {
@@ -331,10 +271,7 @@ async fn under_load_with_a_node_away_no_file_or_restore_keeps_the_customer() -> 
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_node_that_is_removed_unpurged_needs_an_operator() -> Result<()> {
-    let setup = Setup {
-        shards: 1,
-        ..Setup::default()
-    };
+    let setup = Setup { shards: 1, ..Setup::default() };
     let mut cluster = Cluster::start(3, setup).await?;
     let (client, cli) = (cluster.client()?, cluster.commands());
     publish(&client, sojourn_chaos_tests::load::JOURNEY).await?;
@@ -349,12 +286,8 @@ async fn a_node_that_is_removed_unpurged_needs_an_operator() -> Result<()> {
     cluster.remove(2).await?;
     let receipt = until_receipt(&cli, &id, |receipt| receipt["state"] != "purging").await?;
     ensure!(receipt["state"] == "action_needed", "{receipt}");
-    says(
-        &receipt["todo"].to_string(),
-        &format!("node {}", cluster.id(2)),
-    )?;
-    cli.ends(1, &["customer", "erasure", &id, "--wait", "1"])
-        .await?;
+    says(&receipt["todo"].to_string(), &format!("node {}", cluster.id(2)))?;
+    cli.ends(1, &["customer", "erasure", &id, "--wait", "1"]).await?;
     ensure!(is_complete(&cli.json(&confirm).await?));
     for place in [0, 1, 3] {
         cluster.kill(place)?;

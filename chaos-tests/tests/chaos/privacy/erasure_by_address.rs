@@ -115,11 +115,7 @@ async fn an_address_finds_its_own_records_and_spares_other_people() -> Result<()
     send(client, signal("shop.ordered", "1", "order=6")).await?;
     let to = json!({ "email": "ann@example.org" });
     send(client, signal("shop.shipped", "2", "order=6").data(&to)?).await?;
-    send(
-        client,
-        signal("shop.unknown", "3", "visit=1 email=dee@example.org"),
-    )
-    .await?;
+    send(client, signal("shop.unknown", "3", "visit=1 email=dee@example.org")).await?;
     let data = json!({ "order": { "email": "fay@example.org" } });
     for key in ["cart=1", "member=8"] {
         send(client, signal("shop.ordered", key, key).data(&data)?).await?;
@@ -131,9 +127,7 @@ async fn an_address_finds_its_own_records_and_spares_other_people() -> Result<()
         let matches = ["own", "possible", "mention"].map(|relation| keys(&found, relation));
         ensure!(matches.join("|") == expected, "{identifier}: {found}");
     }
-    let export = cli
-        .run(["customer", "export", "email=ann@example.org"])
-        .await?;
+    let export = cli.run(["customer", "export", "email=ann@example.org"]).await?;
     let lines = String::from_utf8(export.stdout)?;
     ensure!(
         lines.matches(r#""kind":"customer""#).count() == 3 && !lines.contains("lead"),
@@ -141,10 +135,7 @@ async fn an_address_finds_its_own_records_and_spares_other_people() -> Result<()
     );
     ensure!(lines.matches(r#""kind":"signal""#).count() == 3, "{lines}");
     says(&String::from_utf8(export.stderr)?, "landlord_email")?;
-    says(
-        &run(&shop, 0, "customer export email=dee@example.org").await?,
-        "shop.unknown",
-    )?;
+    says(&run(&shop, 0, "customer export email=dee@example.org").await?, "shop.unknown")?;
     for command in [
         "customer export email=home@example.org",
         "customer erase email=home@example.org --reason request --allow-unknown",
@@ -155,14 +146,9 @@ async fn an_address_finds_its_own_records_and_spares_other_people() -> Result<()
     // A single erase call through the SDK searches for matching records just as the CLI does.
     let (phone, command) = (who("phone=+31612345678"), Command::new("test", "request"));
     let patient = client.with_deadline(WHOLE);
-    patient
-        .erase_customer(&phone, &command, EraseOptions::default())
-        .await?;
+    patient.erase_customer(&phone, &command, EraseOptions::default()).await?;
     let receipt = erase(&shop, "email=ann@example.org --now").await?;
-    ensure!(
-        keys(&receipt, "own") == "order=1 order=2 order=3",
-        "{receipt}"
-    );
+    ensure!(keys(&receipt, "own") == "order=1 order=2 order=3", "{receipt}");
     let id = receipt["id"].as_str().unwrap_or_default();
     let purged = until_receipt(&cli, id, |receipt| receipt["state"] != "purging").await?;
     ensure!(purged["state"] == "action_needed", "{purged}");
@@ -170,17 +156,11 @@ async fn an_address_finds_its_own_records_and_spares_other_people() -> Result<()
     says(&run(&shop, 1, &verify).await?, "landlord_email")?;
     erase(&shop, "email=ann@example.org --all").await?;
     run(&shop, 0, &verify).await?;
-    ensure!(is_complete(
-        &cli.json(&["customer", "erasure", id, "--confirm", "done"])
-            .await?
-    ));
+    ensure!(is_complete(&cli.json(&["customer", "erasure", id, "--confirm", "done"]).await?));
     for key in RECORDS.lines().filter_map(|line| line.split(' ').next()) {
         let is_erased = key.starts_with("order") || ("caller=1"..="caller=3").contains(&key);
         let found = client.customer(&who(key), Read::default()).await;
-        ensure!(
-            found.is_err_and(|error| error.is_not_found()) == is_erased,
-            "{key}"
-        );
+        ensure!(found.is_err_and(|error| error.is_not_found()) == is_erased, "{key}");
     }
 
     // After one of two people with a shared address is erased, the other must remain only a possible match.
@@ -195,12 +175,7 @@ async fn an_address_finds_its_own_records_and_spares_other_people() -> Result<()
     }
     ensure!(keys(&erase(&shop, "email=us@example.org").await?, "mention") == "crm=2");
     until("the conflict is dropped", WHOLE, async || {
-        let refusal = run(
-            &shop,
-            1,
-            "customer erase email=us@example.org --reason request",
-        )
-        .await?;
+        let refusal = run(&shop, 1, "customer erase email=us@example.org --reason request").await?;
         Ok(refusal.contains("crm=2").then_some(()))
     })
     .await
@@ -210,12 +185,7 @@ async fn an_address_finds_its_own_records_and_spares_other_people() -> Result<()
 async fn an_opt_out_outlasts_the_erasure_for_every_address_but_not_for_colleagues() -> Result<()> {
     let (shop, sms) = open(Setup::default()).await?;
     let (client, files) = (&shop.client, Files::new()?);
-    shop.run(&[
-        "contact",
-        "put",
-        &files.write("contact.yaml", "channels: [sms]")?,
-    ])
-    .await?;
+    shop.run(&["contact", "put", &files.write("contact.yaml", "channels: [sms]")?]).await?;
     publish(client, OFFER).await?;
     link_identifiers(client).await?;
     let details = json!({
@@ -231,23 +201,13 @@ async fn an_opt_out_outlasts_the_erasure_for_every_address_but_not_for_colleague
         "driver_phone": "+15005550102",
     });
     for kind in ["shop.ordered", "shop.shipped", "shop.billed"] {
-        send(
-            client,
-            signal(kind, kind, "visitor=1")
-                .attributes(&details)?
-                .data(&data)?,
-        )
-        .await?;
+        send(client, signal(kind, kind, "visitor=1").attributes(&details)?.data(&data)?).await?;
     }
     eventually("the emails are sent", || shop.relay.got().len() == 4).await?;
     sms.until("POST", 4).await?;
     // The messages stay in the history of the record that is merged away.
     let left = json!({ "email": "new@ann.example", "unsubscribed": true });
-    send(
-        client,
-        signal("crm.synced", "1", "crm=1 visitor=1").attributes(&left)?,
-    )
-    .await?;
+    send(client, signal("crm.synced", "1", "crm=1 visitor=1").attributes(&left)?).await?;
     for address in [
         "0612345678",
         "desk@shop.example",
@@ -256,47 +216,25 @@ async fn an_opt_out_outlasts_the_erasure_for_every_address_but_not_for_colleague
         "+15005550102",
         "listed@bo.example",
     ] {
-        run(
-            &shop,
-            0,
-            &format!("suppression add {address} --reason complaint"),
-        )
-        .await?;
+        run(&shop, 0, &format!("suppression add {address} --reason complaint")).await?;
     }
     for person in ["crm=1", "email=listed@bo.example"] {
         let export = run(&shop, 0, &format!("customer export {person}")).await?;
-        ensure!(
-            export.matches(r#""reason":"complaint""#).count() == 1,
-            "{export}"
-        );
+        ensure!(export.matches(r#""reason":"complaint""#).count() == 1, "{export}");
         erase(&shop, person).await?;
     }
     let list = run(&shop, 0, "suppression list").await?;
     for hidden in ["ann.example", "bo.example", "612345678"] {
         ensure!(!list.contains(hidden), "{list}");
     }
-    ensure!(
-        list.contains("desk@") && list.matches("+1500555010").count() == 3,
-        "{list}"
-    );
-    for address in [
-        "old@ann",
-        "new@ann",
-        "work@ann",
-        "parcel@ann",
-        "listed@bo",
-        "rep@shop",
-    ] {
+    ensure!(list.contains("desk@") && list.matches("+1500555010").count() == 3, "{list}");
+    for address in ["old@ann", "new@ann", "work@ann", "parcel@ann", "listed@bo", "rep@shop"] {
         let arrived = shop.offer(address, &format!("{address}.example")).await?;
         ensure!(arrived == (address == "rep@shop"), "{address}");
     }
-    shop.tell("crm.synced", "back", json!({ "phone": "0031612345678" }))
-        .await?;
+    shop.tell("crm.synced", "back", json!({ "phone": "0031612345678" })).await?;
     let back = client.customer(&who("id=back"), Read::default()).await?;
     let consent = back.consent.unwrap_or_default();
-    ensure!(
-        consent.unsubscribed_at.is_some() && consent.blocks.len() == 1,
-        "{consent:?}"
-    );
+    ensure!(consent.unsubscribed_at.is_some() && consent.blocks.len() == 1, "{consent:?}");
     Ok(())
 }

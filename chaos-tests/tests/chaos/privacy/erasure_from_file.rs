@@ -12,18 +12,13 @@ const FILE: &[u8] = b"Requests in March\r\n\r\nName;E-Mail\r\nM\xfcller;Ann@Exam
 
 /// Each row's line and result.
 async fn results(cli: &Cli, file: &str, flags: &[&str]) -> Result<String> {
-    let output = cli
-        .run([&["customer", "erase", "--json", "--file", file], flags].concat())
-        .await?;
+    let output =
+        cli.run([&["customer", "erase", "--json", "--file", file], flags].concat()).await?;
     ensure!(output.status.code() == Some(1), "{output:?}");
     let mut rows = Vec::new();
     for line in String::from_utf8(output.stdout)?.lines() {
         let row: Value = serde_json::from_str(line)?;
-        rows.extend(
-            row["result"]
-                .as_str()
-                .map(|result| format!("{} {result}", row["line"])),
-        );
+        rows.extend(row["result"].as_str().map(|result| format!("{} {result}", row["line"])));
     }
     Ok(rows.join(", "))
 }
@@ -33,26 +28,12 @@ async fn each_row_gets_a_result_and_a_second_run_erases_nothing() -> Result<()> 
     let server = Server::start(Setup::default()).await?;
     let (client, cli) = (server.client()?, server.commands());
     let meet = async |id: &str, key: &str, attributes: Value| {
-        send(
-            &client,
-            signal("shop.signup", id, key).attributes(&attributes)?,
-        )
-        .await
+        send(&client, signal("shop.signup", id, key).attributes(&attributes)?).await
     };
     meet("1", "email=ann@example.org", json!({ "name": "Ann" })).await?;
     meet("2", "crm=2", json!({ "email": "bo@example.org" })).await?;
-    meet(
-        "3",
-        "crm=3",
-        json!({ "email": "home@example.org", "name": "Ed" }),
-    )
-    .await?;
-    meet(
-        "4",
-        "crm=4",
-        json!({ "email": "home@example.org", "name": "Flo" }),
-    )
-    .await?;
+    meet("3", "crm=3", json!({ "email": "home@example.org", "name": "Ed" })).await?;
+    meet("4", "crm=4", json!({ "email": "home@example.org", "name": "Flo" })).await?;
     let file = server.scratch().join("requests.csv").display().to_string();
     std::fs::write(&file, FILE)?;
     let expect = async |flags: &[&str], ann: &str, bo: &str, customers: &str| {
@@ -73,13 +54,7 @@ async fn each_row_gets_a_result_and_a_second_run_erases_nothing() -> Result<()> 
     expect(&flags, "already_erased", "already_erased", "2").await?;
     meet("5", "email=ann@example.org", json!({ "name": "Ann" })).await?;
     expect(&flags, "returned", "already_erased", "3").await?;
-    expect(
-        &["--reason", "ticket 8", "--yes"],
-        "erased",
-        "already_erased",
-        "2",
-    )
-    .await?;
+    expect(&["--reason", "ticket 8", "--yes"], "erased", "already_erased", "2").await?;
 
     let rows = cli.ends(0, &["audit", "list", "--json"]).await?;
     ensure!(rows.matches("ErasureLists.Erase").count() == 3, "{rows}");

@@ -66,14 +66,8 @@ const FILES: [(&str, &str); 5] = [
         "dashboard: sales\ntitle: Sales\nperiod: all\ncards: [{ title: All, type: funnel, paths: sales, steps: [opened, busy] }]",
     ),
     ("people.csv", "email,nickname\nMARK@example.org,MARK\n"),
-    (
-        "past.csv",
-        "id,time,type,visitor,page\nMARK-1,2026-01-01T10:00:00Z,news.joined,MARK,MARK\n",
-    ),
-    (
-        "blocked.csv",
-        "email,reason\nMARK.old@example.org,complaint\n",
-    ),
+    ("past.csv", "id,time,type,visitor,page\nMARK-1,2026-01-01T10:00:00Z,news.joined,MARK,MARK\n"),
+    ("blocked.csv", "email,reason\nMARK.old@example.org,complaint\n"),
 ];
 
 /// The commands to run before the customer reads their email.
@@ -124,12 +118,7 @@ const PLANTED: &str = "customers/list,executions/list,tasks/list,suppressions/li
 
 async fn post(server: &Server, path: &str, body: &Value) -> Result<http::Answer> {
     let url = format!("http://{}{path}", server.http_address());
-    http::post(
-        &url,
-        &[("Content-Type", "application/json")],
-        &body.to_string(),
-    )
-    .await
+    http::post(&url, &[("Content-Type", "application/json")], &body.to_string()).await
 }
 
 /// The reads whose response has the marker.
@@ -137,10 +126,7 @@ async fn reads_with_marker(server: &Server) -> Result<BTreeSet<String>> {
     let document: Value = server.http("/api/v1/openapi.json").await?.1.parse()?;
     let mut responses = vec![("/metrics", server.http("/metrics").await?.1)];
     let paths = document["paths"].as_object().context("the API's paths")?;
-    for path in paths
-        .keys()
-        .filter(|path| path.contains("/get") || path.contains("/list"))
-    {
+    for path in paths.keys().filter(|path| path.contains("/get") || path.contains("/list")) {
         responses.push((path.as_str(), post(server, path, &json!({})).await?.body));
     }
     for command in COMMANDS.lines() {
@@ -148,19 +134,13 @@ async fn reads_with_marker(server: &Server) -> Result<BTreeSet<String>> {
         responses.push((command, server.commands().ends(0, &args).await?));
     }
     responses.retain(|(_, text)| text.contains(MARKER));
-    Ok(responses
-        .iter()
-        .map(|(read, _)| (*read).to_owned())
-        .collect())
+    Ok(responses.iter().map(|(read, _)| (*read).to_owned()).collect())
 }
 
 async fn has_no_marker(server: &mut Server) -> Result<()> {
     let reads = reads_with_marker(server).await?;
     ensure!(reads.is_empty(), "{reads:?}");
-    server
-        .commands()
-        .ends(0, &["customer", "show", "crm=bob"])
-        .await?;
+    server.commands().ends(0, &["customer", "show", "crm=bob"]).await?;
     server.kill()?;
     let files = search(&server.data(), &[MARKER], &[])?.places;
     ensure!(files.is_empty(), "{files:?}");
@@ -174,26 +154,16 @@ fn direct(shop: &Shop, text: &str) -> String {
 
 /// Loads the image and follows the links of the customer's email, and unsubscribes.
 async fn read_email(shop: &Shop) -> Result<()> {
-    let mail = until("the email arrives", WHOLE, async || {
-        Ok(shop.relay.got().pop())
-    })
-    .await?;
+    let mail = until("the email arrives", WHOLE, async || Ok(shop.relay.got().pop())).await?;
     let html = mail.part("text/html");
-    let paths: Vec<&str> = html
-        .split('"')
-        .filter_map(|url| url.strip_prefix(ORIGIN))
-        .collect();
+    let paths: Vec<&str> = html.split('"').filter_map(|url| url.strip_prefix(ORIGIN)).collect();
     ensure!(paths.len() >= 2, "{html}");
     for path in paths {
         ensure!(shop.server.http(path).await?.0 < 400, "{path}");
     }
     let link = direct(shop, &mail.header("List-Unsubscribe"));
-    let answer = http::post(
-        link.trim_matches(['<', '>', ' ']),
-        &[],
-        "List-Unsubscribe=One-Click",
-    )
-    .await?;
+    let answer =
+        http::post(link.trim_matches(['<', '>', ' ']), &[], "List-Unsubscribe=One-Click").await?;
     ensure!(answer.status == 200, "{answer:?}");
     Ok(())
 }
@@ -201,19 +171,15 @@ async fn read_email(shop: &Shop) -> Result<()> {
 async fn until_shown(shop: &Shop, command: &str, text: &str) -> Result<()> {
     until(command, WHOLE, async || {
         let shown = shop.server.run(command.split(' ')).await?;
-        Ok(String::from_utf8(shown.stdout)?
-            .contains(text)
-            .then_some(()))
+        Ok(String::from_utf8(shown.stdout)?.contains(text).then_some(()))
     })
     .await
 }
 
 /// Disables an endpoint as the previous release did, quoting the receiver's response in the reason.
 async fn disable_with_quote(server: &Server, name: &str) -> Result<()> {
-    let list: Value = post(server, "/api/v1/journeys/list-endpoints", &json!({}))
-        .await?
-        .body
-        .parse()?;
+    let list: Value =
+        post(server, "/api/v1/journeys/list-endpoints", &json!({})).await?.body.parse()?;
     let mut endpoints = list["endpoints"].as_array().into_iter().flatten();
     let request = json!({
         "endpoint": endpoints.find(|endpoint| endpoint["name"] == name),
@@ -222,41 +188,23 @@ async fn disable_with_quote(server: &Server, name: &str) -> Result<()> {
     });
     let answer = post(server, "/api/v1/journeys/put-endpoint", &request).await?;
     ensure!(answer.status == 200, "{answer:?}");
-    says(
-        &server.commands().ends(0, &["endpoint", "list"]).await?,
-        MARKER,
-    )
+    says(&server.commands().ends(0, &["endpoint", "list"]).await?, MARKER)
 }
 
 async fn plant(shop: &Shop, api: &MockApi) -> Result<()> {
     let files = Files::new()?;
-    let fill = |text: &str| {
-        text.replace("MARK", MARKER)
-            .replace("DIR/", &files.path(""))
-    };
+    let fill = |text: &str| text.replace("MARK", MARKER).replace("DIR/", &files.path(""));
     for (name, text) in FILES {
         files.write(name, &fill(text))?;
     }
     for name in ["gone", "busy", "old"] {
-        run(
-            shop,
-            0,
-            &format!(
-                "endpoint put {name} --url {}/{name} --breaker-failures 1",
-                api.url
-            ),
-        )
-        .await?;
+        run(shop, 0, &format!("endpoint put {name} --url {}/{name} --breaker-failures 1", api.url))
+            .await?;
     }
     disable_with_quote(&shop.server, "old").await?;
-    shop.relay.refuse(
-        "work",
-        &fill("550 5.1.1 <work.MARK@example.org>: user unknown"),
-    );
-    shop.relay.refuse(
-        "refused",
-        &fill("554 5.7.1 <refused.MARK@example.org>: relay access denied"),
-    );
+    shop.relay.refuse("work", &fill("550 5.1.1 <work.MARK@example.org>: user unknown"));
+    shop.relay
+        .refuse("refused", &fill("554 5.7.1 <refused.MARK@example.org>: relay access denied"));
     for journey in [SALE, READER] {
         publish(&shop.client, journey).await?;
     }
@@ -268,16 +216,9 @@ async fn plant(shop: &Shop, api: &MockApi) -> Result<()> {
     for step in LATER_STEPS.lines() {
         run(shop, 0, &fill(step)).await?;
     }
-    let hook = run(
-        shop,
-        0,
-        "hook put form --type news.joined --customer crm=/id",
-    )
-    .await?;
+    let hook = run(shop, 0, "hook put form --type news.joined --customer crm=/id").await?;
     let hook = direct(shop, &hook);
-    let url = hook
-        .split_whitespace()
-        .find(|word| word.starts_with("http://"));
+    let url = hook.split_whitespace().find(|word| word.starts_with("http://"));
     for body in [r#"{"id":"MARK"}"#, r#"{"unmapped":"MARK"}"#] {
         http::post(url.context("the hook's URL")?, &[], &fill(body)).await?;
     }
@@ -288,45 +229,30 @@ async fn plant(shop: &Shop, api: &MockApi) -> Result<()> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn no_response_file_log_or_restore_keeps_the_marker() -> Result<()> {
-    let setup = Setup {
-        shards: 2,
-        ..Setup::default()
-    };
-    let setup = setup
-        .env("SOJOURN_LISTEN__PUBLIC_URL", ORIGIN)
-        .env("SOJOURN_EMAIL__TRACKING", "true");
+    let setup = Setup { shards: 2, ..Setup::default() };
+    let setup =
+        setup.env("SOJOURN_LISTEN__PUBLIC_URL", ORIGIN).env("SOJOURN_EMAIL__TRACKING", "true");
     let mut shop = Shop::open(setup.many_checkpoints()).await?;
     let api = MockApi::start(|request| {
-        let status = if request.line.contains("gone") {
-            410
-        } else {
-            503
-        };
+        let status = if request.line.contains("gone") { 410 } else { 503 };
         (status, json!({ "cannot process": request.body }))
     })
     .await?;
     plant(&shop, &api).await?;
     let reads = reads_with_marker(&shop.server).await?;
     for planted in PLANTED.split(',') {
-        ensure!(
-            reads.iter().any(|read| read.contains(planted)),
-            "{planted} is not in {reads:?}"
-        );
+        ensure!(reads.iter().any(|read| read.contains(planted)), "{planted} is not in {reads:?}");
     }
     let place = shop.server.scratch().join("backups").display().to_string();
     shop.run(&["backup", "now", "--to", &place]).await?;
 
-    let (cli, address) = (
-        shop.server.commands(),
-        format!("email={MARKER}@example.org"),
-    );
+    let (cli, address) = (shop.server.commands(), format!("email={MARKER}@example.org"));
     let is_logged = || shop.server.stderr().contains("relay_failing");
     eventually("the relay's failure is logged", is_logged).await?;
     let id = erase(&cli, &address).await?;
     until_receipt(&cli, &id, is_complete).await?;
     read_email(&shop).await?;
-    shop.run(&["customer", "erasure", &id, "--verify", &address])
-        .await?;
+    shop.run(&["customer", "erasure", &id, "--verify", &address]).await?;
     has_no_marker(&mut shop.server).await?;
 
     let (mut new, _) = restored(&place, Setup::default()).await?;

@@ -49,17 +49,10 @@ async fn a_script_for_0_2_0_spares_the_household() -> Result<()> {
     ] {
         send(&shop.client, signal("shop.ordered", keys, keys)).await?;
     }
-    run(
-        &shop,
-        0,
-        "customer erase email=cli@example.org --reason asked --yes",
-    )
-    .await?;
+    run(&shop, 0, "customer erase email=cli@example.org --reason asked --yes").await?;
     let (key, command) = (who("email=sdk@example.org"), Command::new("test", "asked"));
     let patient = shop.client.with_deadline(WHOLE);
-    patient
-        .erase_customer(&key, &command, EraseOptions::default())
-        .await?;
+    patient.erase_customer(&key, &command, EraseOptions::default()).await?;
     // No record has this address as its key, so the request could mean either member.
     let flat = "customer erase email=flat@example.org --reason asked --yes";
     for command in [flat, "customer export email=flat@example.org"] {
@@ -86,36 +79,21 @@ async fn a_script_for_0_2_0_spares_the_household() -> Result<()> {
 async fn people_who_share_an_address_are_listed_and_kept() -> Result<()> {
     let (shop, _sms) = open(Setup::default()).await?;
     let (client, home) = (&shop.client, "email=home@example.org");
-    for key in [
-        "", "member=1", "member=2", "order=1", "order=2", "trip=1", "trip=2",
-    ] {
+    for key in ["", "member=1", "member=2", "order=1", "order=2", "trip=1", "trip=2"] {
         let both = format!("{key} {home}");
         send(client, signal("shop.ordered", both.trim(), both.trim())).await?;
     }
     let refund = json!([{ "id": "anyones", "of": 9, "email": "home@example.org" }]);
-    post(&hook(&shop).await?, &[], &refund)
-        .await?
-        .with_status(200)?;
+    post(&hook(&shop).await?, &[], &refund).await?.with_status(200)?;
     let export = shop.server.run(["customer", "export", home]).await?;
     let lines = String::from_utf8(export.stdout)?;
-    ensure!(
-        lines.contains("order=2") && !lines.contains("member"),
-        "{lines}"
-    );
+    ensure!(lines.contains("order=2") && !lines.contains("member"), "{lines}");
     let receipt = erase(&shop, &format!("{home} --now")).await?;
-    ensure!(
-        keys(&receipt, "own") == "order=1 order=2 trip=1 trip=2",
-        "{receipt}"
-    );
+    ensure!(keys(&receipt, "own") == "order=1 order=2 trip=1 trip=2", "{receipt}");
     let id = receipt["id"].as_str().unwrap_or_default();
     let verify = format!("customer erasure {id} --wait 60 --verify {home}");
     let verified = run(&shop, 0, &verify).await?;
-    for text in [
-        "2 other customers",
-        "someone else's: 1",
-        "member=1",
-        "member=2",
-    ] {
+    for text in ["2 other customers", "someone else's: 1", "member=1", "member=2"] {
         says(&verified, text)?;
     }
     run(&shop, 1, &format!("customer erase {home} --reason again")).await?;
@@ -126,23 +104,11 @@ async fn people_who_share_an_address_are_listed_and_kept() -> Result<()> {
     // With linking, each order belongs to its own CRM contact, until a merge shows that the two contacts are one person.
     link_identifiers(client).await?;
     for key in ["crm=1", "crm=2", "order=3 crm=1", "order=4 crm=2"] {
-        send(
-            client,
-            signal("shop.ordered", key, &format!("{key} email=us@example.org")),
-        )
-        .await?;
+        send(client, signal("shop.ordered", key, &format!("{key} email=us@example.org"))).await?;
     }
     let found = erase(&shop, "email=us@example.org --dry-run").await?;
-    ensure!(
-        keys(&found, "own") == "order=3" && keys(&found, "possible") == "order=4",
-        "{found}"
-    );
-    run(
-        &shop,
-        0,
-        "customer merge crm=2 --into crm=1 --reason duplicate",
-    )
-    .await?;
+    ensure!(keys(&found, "own") == "order=3" && keys(&found, "possible") == "order=4", "{found}");
+    run(&shop, 0, "customer merge crm=2 --into crm=1 --reason duplicate").await?;
     let found = erase(&shop, "email=us@example.org --dry-run").await?;
     ensure!(keys(&found, "own") == "order=3 order=4", "{found}");
     Ok(())
@@ -153,11 +119,7 @@ async fn hook_events_are_exported_erased_and_verified_alike() -> Result<()> {
     let (shop, _sms) = open(Setup::default()).await?;
     let (cli, url) = (shop.server.commands(), hook(&shop).await?);
     let details = json!({ "email": "ann@example.org", "phone": "+447700900123" });
-    send(
-        &shop.client,
-        signal("shop.ordered", "1", "member=70412").attributes(&details)?,
-    )
-    .await?;
+    send(&shop.client, signal("shop.ordered", "1", "member=70412").attributes(&details)?).await?;
     let waiting = json!([
         { "id": "hers-1", "of": 1, "requested_by": 70412 },
         { "id": "hers-2", "of": 2, "text": "Call 07700 900123!" },
@@ -180,10 +142,7 @@ async fn hook_events_are_exported_erased_and_verified_alike() -> Result<()> {
     for events in [waiting, dropped, referral] {
         post(&url, &[], &events).await?.with_status(200)?;
     }
-    let export = shop
-        .server
-        .run(["customer", "export", "member=70412"])
-        .await?;
+    let export = shop.server.run(["customer", "export", "member=70412"]).await?;
     let lines = String::from_utf8(export.stdout)?;
     ensure!(
         (1..=5).all(|n| lines.contains(&format!("hers-{n}"))) && !lines.contains("other-"),
@@ -192,10 +151,7 @@ async fn hook_events_are_exported_erased_and_verified_alike() -> Result<()> {
     let notes = String::from_utf8(export.stderr)?;
     says(&notes, "leaves out 6")?;
     says(&notes, "In 1 of the hook events")?;
-    says(
-        &run(&shop, 0, "customer export email=cy@example.org").await?,
-        "other-5",
-    )?;
+    says(&run(&shop, 0, "customer export email=cy@example.org").await?, "other-5")?;
 
     let place = shop.server.scratch().join("backups").display().to_string();
     shop.run(&["backup", "now", "--to", &place]).await?;
@@ -203,18 +159,12 @@ async fn hook_events_are_exported_erased_and_verified_alike() -> Result<()> {
     let id = receipt["id"].as_str().unwrap_or_default();
     let verify = format!("customer erasure {id} --wait 60 --verify member=70412");
     says(&run(&shop, 0, &verify).await?, "someone else's: 4")?;
-    says(
-        &until_receipt(&cli, id, is_complete).await?.to_string(),
-        "kept 4 of the waiting",
-    )?;
+    says(&until_receipt(&cli, id, is_complete).await?.to_string(), "kept 4 of the waiting")?;
     let (new, _) = restored(&place, Setup::default()).await?;
     new.client()?.cluster_begin_restored("test").await?;
     for server in [&shop.server, &new] {
         let kept = server.commands().json(&["hook", "events", "shop"]).await?;
-        ensure!(
-            kept["waiting"] == 5 && !kept.to_string().contains("hers"),
-            "{kept}"
-        );
+        ensure!(kept["waiting"] == 5 && !kept.to_string().contains("hers"), "{kept}");
     }
     Ok(())
 }
@@ -228,9 +178,7 @@ async fn level_9_erases_events_by_key_and_its_backups_take_later_erasures() -> R
         { "id": "a", "of": 1, "requested_by": 70412 },
         { "id": "b", "of": 2, "requested_by": 70413 },
     ]);
-    post(&put_hook(&cli, &arguments).await?, &[], &events)
-        .await?
-        .with_status(200)?;
+    post(&put_hook(&cli, &arguments).await?, &[], &events).await?.with_status(200)?;
     let erase = |key: &'static str| ["customer", "erase", key, "--reason", "asked", "--yes"];
     cli.json(&erase("member=70412")).await?;
     ensure!(cli.json(&["hook", "events", "refunds"]).await?["waiting"] == 1);
@@ -238,14 +186,10 @@ async fn level_9_erases_events_by_key_and_its_backups_take_later_erasures() -> R
     let place = server.scratch().join("backups").display().to_string();
     cli.ends(0, &["backup", "now", "--to", &place]).await?;
     cli.ends(0, &["cluster", "upgrade", "--finish"]).await?;
-    let receipt = cli
-        .json(&[&erase("member=70413")[..], &["--now"]].concat())
-        .await?;
+    let receipt = cli.json(&[&erase("member=70413")[..], &["--now"]].concat()).await?;
     let id = receipt["id"].as_str().unwrap_or_default();
-    until_receipt(&cli, id, |receipt| {
-        is_complete(receipt) || receipt["state"] == "action_needed"
-    })
-    .await?;
+    until_receipt(&cli, id, |receipt| is_complete(receipt) || receipt["state"] == "action_needed")
+        .await?;
     let (_new, summary) = restored(&place, Setup::default()).await?;
     // The restore raises the level only as far as the later erasure requires.
     let required = Feature::ErasureMatching.min_level();
@@ -263,40 +207,22 @@ async fn level_9_verifies_an_erasure_that_spared_a_household() -> Result<()> {
     )
     .await?;
     for (address, others, flag, code) in [
-        (
-            "email=home@example.org",
-            ["member=1", "member=2"],
-            "--yes",
-            0,
-        ),
-        (
-            "email=solo@example.org",
-            ["trip=1", "trip=2"],
-            "--key-only",
-            1,
-        ),
+        ("email=home@example.org", ["member=1", "member=2"], "--yes", 0),
+        ("email=solo@example.org", ["trip=1", "trip=2"], "--key-only", 1),
     ] {
         for key in ["", others[0], others[1]] {
             let both = format!("{key} {address}");
             send(&client, signal("club.joined", both.trim(), both.trim())).await?;
         }
-        let receipt = cli
-            .json(&[
-                "customer", "erase", address, "--reason", "asked", "--now", flag,
-            ])
-            .await?;
+        let receipt =
+            cli.json(&["customer", "erase", address, "--reason", "asked", "--now", flag]).await?;
         let id = receipt["id"].as_str().unwrap_or_default();
         let settled = until_receipt(&cli, id, |receipt| {
             is_complete(receipt) || receipt["state"] == "action_needed"
         })
         .await?;
-        ensure!(
-            !settled["todo"].to_string().contains("records"),
-            "{settled}"
-        );
-        let verified = cli
-            .ends(code, &["customer", "erasure", id, "--verify", address])
-            .await?;
+        ensure!(!settled["todo"].to_string().contains("records"), "{settled}");
+        let verified = cli.ends(code, &["customer", "erasure", id, "--verify", address]).await?;
         says(&verified, others[1])?;
     }
     Ok(())
@@ -306,11 +232,7 @@ async fn level_9_verifies_an_erasure_that_spared_a_household() -> Result<()> {
 async fn records_mention_an_address_in_the_same_forms_as_hook_events() -> Result<()> {
     let (shop, _sms) = open(Setup::default()).await?;
     let data = json!({ "url": "https://a.test/?to=ann%2Bshop%40example.org", "seen": { "+44 7700 900123": 1 } });
-    send(
-        &shop.client,
-        signal("shop.ordered", "1", "order=1").data(&data)?,
-    )
-    .await?;
+    send(&shop.client, signal("shop.ordered", "1", "order=1").data(&data)?).await?;
     for address in ["email=ann+shop@example.org", "phone=+447700900123"] {
         send(&shop.client, signal("shop.ordered", address, address)).await?;
         let found = erase(&shop, &format!("{address} --dry-run")).await?;

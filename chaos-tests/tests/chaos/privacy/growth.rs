@@ -50,12 +50,7 @@ async fn fill(
     let each = numbers.map(|n| async move {
         let data = json!({ "note": noise[n * 104_729 % (noise.len() - bytes)..][..bytes] });
         let who = customer(&format!("c{}", n % customers));
-        send(
-            client,
-            signal(kind, &who, &format!("{kind}{n}")).data(&data)?,
-        )
-        .await
-        .map(drop)
+        send(client, signal(kind, &who, &format!("{kind}{n}")).data(&data)?).await.map(drop)
     });
     stream::iter(each).buffer_unordered(32).try_collect().await
 }
@@ -63,21 +58,14 @@ async fn fill(
 /// The table files under a directory. Journals and the Raft log are left out, because their size is fixed.
 fn tables(path: &Path) -> Vec<PathBuf> {
     match std::fs::read_dir(path) {
-        Ok(entries) => entries
-            .flatten()
-            .flat_map(|entry| tables(&entry.path()))
-            .collect(),
+        Ok(entries) => entries.flatten().flat_map(|entry| tables(&entry.path())).collect(),
         Err(_) if path.parent().is_some_and(|dir| dir.ends_with("tables")) => vec![path.to_owned()],
         Err(_) => Vec::new(),
     }
 }
 
 fn table_bytes(path: &Path) -> u64 {
-    tables(path)
-        .iter()
-        .flat_map(std::fs::metadata)
-        .map(|file| file.len())
-        .sum()
+    tables(path).iter().flat_map(std::fs::metadata).map(|file| file.len()).sum()
 }
 
 /// A number from one of the server's files in `/proc`.
@@ -86,21 +74,16 @@ fn counter(server: &Server, file: &str, name: &str) -> Result<u64> {
         "/proc/{}/{file}",
         server.process().context("a process")?
     ))?;
-    let value = text
-        .split_whitespace()
-        .skip_while(|word| *word != name)
-        .nth(1);
+    let value = text.split_whitespace().skip_while(|word| *word != name).nth(1);
     Ok(value.context("the counter")?.parse()?)
 }
 
 /// The megabytes that the server has written: in total, and by the store's background compaction thread.
 fn written_so_far(server: &Server) -> Result<[u64; 2]> {
     let mut routine = 0;
-    for thread in std::fs::read_dir(format!(
-        "/proc/{}/task",
-        server.process().context("a process")?
-    ))?
-    .flatten()
+    for thread in
+        std::fs::read_dir(format!("/proc/{}/task", server.process().context("a process")?))?
+            .flatten()
     {
         if std::fs::read_to_string(thread.path().join("comm"))
             .is_ok_and(|name| name.contains("fjall"))
@@ -140,15 +123,9 @@ async fn a_purge_finds_a_customer_and_a_workspace_in_older_tables() -> Result<()
     // Erase another customer first, because the purge flushes the remaining rows to table files.
     until_receipt(&cli, &erase(&cli, "id=first").await?, is_complete).await?;
     ensure!(is_on_disk(person));
-    until_receipt(
-        &cli,
-        &erase(&cli, &format!("id={person}")).await?,
-        is_complete,
-    )
-    .await?;
+    until_receipt(&cli, &erase(&cli, &format!("id={person}")).await?, is_complete).await?;
     ensure!(!is_on_disk(person) && is_on_disk(shopper));
-    cli.ends(0, &words("workspace delete shop --erase-now --yes"))
-        .await?;
+    cli.ends(0, &words("workspace delete shop --erase-now --yes")).await?;
     until("the workspace has left the files", WHOLE, async || {
         // Nodes delay a purge in order to batch erasures, so skip ahead.
         server.faults()?.skip(Duration::from_hours(2))?;
@@ -190,12 +167,9 @@ async fn one_erasure_rewrites_a_bounded_part_of_the_history() -> Result<()> {
 #[ignore = "slow"]
 async fn disk_and_memory_level_off_under_a_retention_period() -> Result<()> {
     const STEPS: usize = 3;
-    let server = Server::start(
-        Setup::default()
-            .with_faults()
-            .env("SOJOURN_CHECKPOINT__EVERY_SECONDS", "1"),
-    )
-    .await?;
+    let server =
+        Server::start(Setup::default().with_faults().env("SOJOURN_CHECKPOINT__EVERY_SECONDS", "1"))
+            .await?;
     let (client, customers, batch) = (server.client()?, scaled(100), scaled(500));
     publish(&client, ORDERS).await?;
     publish(&client, MEMBERS).await?;
@@ -204,17 +178,8 @@ async fn disk_and_memory_level_off_under_a_retention_period() -> Result<()> {
     // The mean size of the tables and of the heap in each period. Both swing with every compaction.
     let mut means = [[0; 2]; 10];
     for step in 0..10 * STEPS {
-        fill(
-            &client,
-            "shop.order",
-            step * batch..(step + 1) * batch,
-            customers,
-            40_000,
-        )
-        .await?;
-        server
-            .faults()?
-            .skip(Duration::from_hours(30 * 24) / STEPS as u32)?;
+        fill(&client, "shop.order", step * batch..(step + 1) * batch, customers, 40_000).await?;
+        server.faults()?.skip(Duration::from_hours(30 * 24) / STEPS as u32)?;
         until("the oldest orders have expired", PATIENCE, async || {
             let left = client.count(Default::default(), false).await?.count;
             Ok((left <= (customers + (STEPS - 1) * batch) as u64).then_some(()))

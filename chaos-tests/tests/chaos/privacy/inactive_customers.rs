@@ -33,41 +33,21 @@ entry: [{ date: customer.renews_on, per_day: 100 }]
 stages: [{ stage: due, end: reminded }]
 ";
 
-const KEPT: [&str; 6] = [
-    "crm=active",
-    "crm=held",
-    "crm=dated",
-    "crm=merged",
-    "visitor=v2",
-    "crm=imported",
-];
-const ERASED: [&str; 5] = [
-    "crm=ended",
-    "visitor=v1",
-    "email=ended@example.org",
-    "crm=out",
-    "crm=c0",
-];
+const KEPT: [&str; 6] =
+    ["crm=active", "crm=held", "crm=dated", "crm=merged", "visitor=v2", "crm=imported"];
+const ERASED: [&str; 5] =
+    ["crm=ended", "visitor=v1", "email=ended@example.org", "crm=out", "crm=c0"];
 
 async fn only_the_inactive_are_gone(client: &Client) -> Result<()> {
     for key in KEPT {
-        client
-            .customer(&who(key), Read::default())
-            .await
-            .context(key)?;
+        client.customer(&who(key), Read::default()).await.context(key)?;
     }
     for key in RETURNING.map(|n| format!("crm=c{n}")) {
-        client
-            .customer(&who(&key), Read::default())
-            .await
-            .context(key)?;
+        client.customer(&who(&key), Read::default()).await.context(key)?;
     }
     for key in ERASED {
         let found = client.customer(&who(key), Read::default()).await;
-        ensure!(
-            found.as_ref().is_err_and(|e| e.is_not_found()),
-            "{key}: {found:?}"
-        );
+        ensure!(found.as_ref().is_err_and(|e| e.is_not_found()), "{key}: {found:?}");
     }
     Ok(())
 }
@@ -99,11 +79,7 @@ async fn shorten_while_customers_return(client: &Client) -> Result<()> {
     futures::future::try_join_all(returns).await?;
     // Taking a shard's backup mark ends its pause.
     for shard in shards {
-        let mark = MarkBackupRequest {
-            shard: Some(shard),
-            paused: true,
-            ..Default::default()
-        };
+        let mark = MarkBackupRequest { shard: Some(shard), paused: true, ..Default::default() };
         client.backup_mark(mark).await?;
     }
     client.backup_finish(FinishBackupRequest::default()).await?;
@@ -127,45 +103,18 @@ async fn meet_customers(client: &Client, cli: &Cli) -> Result<()> {
     }
     cli.ends(
         0,
-        &[
-            "execution",
-            "hold",
-            "--customer",
-            "crm=held",
-            "--journey",
-            "shop",
-            "--reason",
-            "test",
-        ],
+        &["execution", "hold", "--customer", "crm=held", "--journey", "shop", "--reason", "test"],
     )
     .await?;
-    tell(
-        "shop.closed",
-        "visitor=v1 email=ended@example.org crm=ended",
-        json!({}),
-    )
-    .await?;
-    tell(
-        "shop.seen",
-        "crm=dated",
-        json!({ "renews_on": "2099-01-01" }),
-    )
-    .await?;
+    tell("shop.closed", "visitor=v1 email=ended@example.org crm=ended", json!({})).await?;
+    tell("shop.seen", "crm=dated", json!({ "renews_on": "2099-01-01" })).await?;
     tell("shop.seen", "visitor=v2", json!({ "name": "Mo" })).await?;
     tell("shop.seen", "visitor=v2 crm=merged", json!({})).await?;
-    tell(
-        "shop.seen",
-        "crm=out",
-        json!({ "email": "out@example.org", "unsubscribed": true }),
-    )
-    .await?;
+    tell("shop.seen", "crm=out", json!({ "email": "out@example.org", "unsubscribed": true }))
+        .await?;
     let dormant = (0..DORMANT).map(async |n| {
-        tell(
-            "shop.seen",
-            &format!("crm=c{n}"),
-            json!({ "email": format!("n{n}@example.org") }),
-        )
-        .await
+        tell("shop.seen", &format!("crm=c{n}"), json!({ "email": format!("n{n}@example.org") }))
+            .await
     });
     futures::future::try_join_all(dormant).await.map(drop)
 }
@@ -196,17 +145,8 @@ async fn a_retention_period_erases_only_inactive_customers() -> Result<()> {
     ];
     cli.ends(0, &import).await?;
     std::fs::write(&history, "crm,time\nimported,2015-01-02T00:00:00Z\n")?;
-    cli.ends(
-        0,
-        &import.map(|word| {
-            if word == "shop.opened" {
-                "shop.closed"
-            } else {
-                word
-            }
-        }),
-    )
-    .await?;
+    cli.ends(0, &import.map(|word| if word == "shop.opened" { "shop.closed" } else { word }))
+        .await?;
 
     let set = ["customer", "retention", "set"];
     let preview = cli.json(&[&set[..], &["1", "--dry-run"]].concat()).await?;
@@ -233,10 +173,7 @@ async fn a_retention_period_erases_only_inactive_customers() -> Result<()> {
     only_the_inactive_are_gone(&client).await?;
     let receipts = client.erasures(0, "").await?.erasures;
     let counts: Vec<u32> = receipts.iter().map(|receipt| receipt.customers).collect();
-    ensure!(
-        counts.len() <= 2 && counts.last().is_some_and(|first| *first < 250),
-        "{counts:?}"
-    );
+    ensure!(counts.len() <= 2 && counts.last().is_some_and(|first| *first < 250), "{counts:?}");
     let rows = cli.ends(0, &["audit", "list", "--json"]).await?;
     ensure!(
         rows.matches("System.EraseInactive").count() == counts.len()
@@ -259,28 +196,18 @@ async fn a_retention_period_erases_only_inactive_customers() -> Result<()> {
         let entries = client.suppressions(request).await?.suppressions;
         ensure!(entries.is_empty() != is_suppressed, "{name}: {entries:?}");
     }
-    ensure!(
-        !cli.ends(0, &["suppression", "list"])
-            .await?
-            .contains("example.org")
-    );
+    ensure!(!cli.ends(0, &["suppression", "list"]).await?.contains("example.org"));
 
     until("the backup location has the erasures", WHOLE, async || {
         let receipts = client.erasures(0, "").await?.erasures;
-        let mut locations = receipts
-            .iter()
-            .flat_map(|receipt| &receipt.backup_locations);
-        Ok(locations
-            .all(|location| location.recorded_at.is_some())
-            .then_some(()))
+        let mut locations = receipts.iter().flat_map(|receipt| &receipt.backup_locations);
+        Ok(locations.all(|location| location.recorded_at.is_some()).then_some(()))
     })
     .await?;
     let (copy, _) = restored(&place, Setup::default()).await?;
     let copy_client = copy.client()?;
     only_the_inactive_are_gone(&copy_client).await?;
-    copy.commands()
-        .ends(0, &["cluster", "begin-restored"])
-        .await?;
+    copy.commands().ends(0, &["cluster", "begin-restored"]).await?;
     ensure!(copy_client.retention().await?.paused);
     ensure!(copy_client.set_retention(3, "", "test").await.is_err());
     let code = copy_client.preview_retention(3).await?.confirmation;

@@ -28,19 +28,13 @@ async fn hashes(server: &Server) -> Result<Vec<String>> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_export_has_everything_of_all_identifiers_and_nothing_of_others() -> Result<()> {
-    let (server, crm) = (
-        Server::start(Setup::default()).await?,
-        Hook::listen(b"").await?,
-    );
+    let (server, crm) = (Server::start(Setup::default()).await?, Hook::listen(b"").await?);
     let (client, cli) = (server.client()?, server.commands());
     open_shop(&client, &cli, &crm).await?;
     meet_ada(&client, &cli).await?;
     // These signals fill several pages of the export. Parsing would change `1.2500e0`, so it shows whether the data is exported
     // verbatim.
-    let large = format!(
-        "{{\"n\": 1.2500e0,\n\"text\": \"{}\"}}",
-        "x".repeat(200_000)
-    );
+    let large = format!("{{\"n\": 1.2500e0,\n\"text\": \"{}\"}}", "x".repeat(200_000));
     for id in 0..8 {
         let signal = signal("shop.seen", &format!("large-{id}"), ADA);
         send(&client, signal.data_bytes(large.clone())).await?;
@@ -48,10 +42,7 @@ async fn an_export_has_everything_of_all_identifiers_and_nothing_of_others() -> 
     let text = cli.ends(0, &["customer", "export", ADA_VISITOR]).await?;
     ensure!(WORDS.iter().all(|word| text.contains(word)) && !text.contains("bob"));
     ensure!(text.matches("1.2500e0").count() == 8);
-    let lines: Vec<Value> = text
-        .lines()
-        .map(serde_json::from_str)
-        .collect::<Result<_, _>>()?;
+    let lines: Vec<Value> = text.lines().map(serde_json::from_str).collect::<Result<_, _>>()?;
     let count = |kind: &str| lines.iter().filter(|line| line["kind"] == kind).count();
     let counts = ["customer", "suppression", "execution", "signal", "action"].map(count);
     ensure!(counts == [1, 1, 2, 14, 2], "{counts:?}");
@@ -59,18 +50,12 @@ async fn an_export_has_everything_of_all_identifiers_and_nothing_of_others() -> 
 
     let junk = client.export_customer(&who(ADA), "1/2").await;
     ensure!(junk.is_err_and(|error| error.is_invalid()));
-    says(
-        &cli.ends(1, &["customer", "export", "crm=nobody"]).await?,
-        "no customer",
-    )
+    says(&cli.ends(1, &["customer", "export", "crm=nobody"]).await?, "no customer")
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_customer_who_returns_starts_from_nothing_even_after_a_rebuild() -> Result<()> {
-    let (mut server, crm) = (
-        Server::start(Setup::default()).await?,
-        Hook::listen(b"").await?,
-    );
+    let (mut server, crm) = (Server::start(Setup::default()).await?, Hook::listen(b"").await?);
     let (client, cli) = (server.client()?, server.commands());
     open_shop(&client, &cli, &crm).await?;
     let late = meet_ada(&client, &cli).await?;
@@ -78,20 +63,8 @@ async fn a_customer_who_returns_starts_from_nothing_even_after_a_rebuild() -> Re
 
     let unknown = ["customer", "erase", "crm=nobody", "--reason", "ticket 1"];
     says(&cli.ends(1, &unknown).await?, "--allow-unknown")?;
-    says(
-        &cli.ends(1, &["customer", "erase", ADA, "--reason", ADA])
-            .await?,
-        "kept forever",
-    )?;
-    let request = [
-        "customer",
-        "erase",
-        ADA,
-        "--reason",
-        "ticket 2",
-        "--command-id",
-        "once",
-    ];
+    says(&cli.ends(1, &["customer", "erase", ADA, "--reason", ADA]).await?, "kept forever")?;
+    let request = ["customer", "erase", ADA, "--reason", "ticket 2", "--command-id", "once"];
     let first = cli.json(&request).await?;
     ensure!(
         first["state"] == "purging" && cli.json(&request).await?["id"] == first["id"],
@@ -104,10 +77,8 @@ async fn a_customer_who_returns_starts_from_nothing_even_after_a_rebuild() -> Re
     // Without --now nothing is purged yet, but the next purge covers this erasure too.
     let id = first["id"].as_str().unwrap_or_default();
     ensure!(!is_complete(&cli.json(&["customer", "erasure", id]).await?));
-    cli.ends(0, &[&unknown[..], &["--allow-unknown", "--now"]].concat())
-        .await?;
-    cli.ends(0, &["customer", "erasure", id, "--wait", "120"])
-        .await?;
+    cli.ends(0, &[&unknown[..], &["--allow-unknown", "--now"]].concat()).await?;
+    cli.ends(0, &["customer", "erasure", id, "--wait", "120"]).await?;
     server.kill()?;
     disk_is_clean(&server, &[])?;
 
@@ -125,17 +96,11 @@ async fn a_customer_who_returns_starts_from_nothing_even_after_a_rebuild() -> Re
         is_refused(&client, signal).await?;
     }
     let back = client.customer(&who(ADA_EMAIL), Read::default()).await?;
-    ensure!(
-        back.attributes.is_empty() && back.links.len() == 1,
-        "{back:?}"
-    );
+    ensure!(back.attributes.is_empty() && back.links.len() == 1, "{back:?}");
     let after = execution(&client, &who(ADA), "shop").await?;
     ensure!(after.stage == "open" && after.id != before.id, "{after:?}");
     let export = cli.ends(0, &["customer", "export", ADA]).await?;
-    ensure!(
-        export.matches(r#""kind":"signal""#).count() == 1,
-        "{export}"
-    );
+    ensure!(export.matches(r#""kind":"signal""#).count() == 1, "{export}");
 
     let expected = hashes(&server).await?;
     server.stop().await?;
@@ -152,17 +117,10 @@ async fn an_evicted_customer_is_erased_and_an_unreachable_backup_learns_of_it_la
     let (mut server, crm) = (Server::start(setup).await?, Hook::listen(b"").await?);
     let (client, cli) = (server.client()?, server.commands());
     open_shop(&client, &cli, &crm).await?;
-    send(
-        &client,
-        signal("shop.opened", "1", &format!("{ADA} {ADA_EMAIL}")),
-    )
-    .await?;
+    send(&client, signal("shop.opened", "1", &format!("{ADA} {ADA_EMAIL}"))).await?;
     send(&client, signal("shop.closed", "2", ADA)).await?;
     server.evicts_all_but(0).await?;
-    let (place, unmounted) = (
-        server.scratch().join("backups"),
-        server.scratch().join("unmounted"),
-    );
+    let (place, unmounted) = (server.scratch().join("backups"), server.scratch().join("unmounted"));
     let name = place.display().to_string();
     let older = cli.json(&["backup", "now", "--to", &name]).await?;
     // Wait for the consent log, because a write in progress would recreate the directory after the rename.
@@ -171,10 +129,7 @@ async fn an_evicted_customer_is_erased_and_an_unreachable_backup_learns_of_it_la
 
     let id = erase(&cli, ADA_EMAIL).await?;
     let receipt = until_receipt(&cli, &id, |receipt| receipt["state"] != "purging").await?;
-    ensure!(
-        receipt["state"] == "action_needed" && !place.exists(),
-        "{receipt}"
-    );
+    ensure!(receipt["state"] == "action_needed" && !place.exists(), "{receipt}");
     says(&receipt["todo"].to_string(), &name)?;
     std::fs::rename(&unmounted, &place)?;
     cli.ends(0, &["backup", "now", "--to", &name]).await?;
@@ -183,28 +138,17 @@ async fn an_evicted_customer_is_erased_and_an_unreachable_backup_learns_of_it_la
     disk_is_clean(&server, &[])?;
 
     let copy = server.scratch().join("copy");
-    let (at, data) = (
-        older["id"].as_str().unwrap_or_default(),
-        copy.display().to_string(),
-    );
-    cli.ends(0, &["restore", &name, "--at", at, "--data", &data])
-        .await?;
+    let (at, data) = (older["id"].as_str().unwrap_or_default(), copy.display().to_string());
+    cli.ends(0, &["restore", &name, "--at", at, "--data", &data]).await?;
     ensure!(search(&copy, &WORDS, &[])?.places.is_empty());
     let (mut newest, _) = restored(&name, Setup::default()).await?;
-    says(
-        &newest.commands().ends(0, &["customer", "erasures"]).await?,
-        &id,
-    )?;
+    says(&newest.commands().ends(0, &["customer", "erasures"]).await?, &id)?;
     newest.kill()?;
     disk_is_clean(&newest, &[])?;
 
     std::fs::write(place.join("erasures").join(&id), "damaged")?;
     let data = server.scratch().join("refused").display().to_string();
-    says(
-        &cli.ends(5, &["restore", &name, "--at", at, "--data", &data])
-            .await?,
-        "erased customer",
-    )
+    says(&cli.ends(5, &["restore", &name, "--at", at, "--data", &data]).await?, "erased customer")
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -214,35 +158,20 @@ async fn opt_outs_and_bounces_outlast_the_erasure_as_hashes() -> Result<()> {
     for who in ["left", "bounced", "plain"] {
         ensure!(shop.offer(who, &format!("{who}@example.org")).await?);
     }
-    shop.tell("crm.synced", "left", json!({ "unsubscribed": true }))
-        .await?;
-    let bounce = [
-        "suppression",
-        "add",
-        "bounced@example.org",
-        "--reason",
-        "hard-bounce",
-    ];
+    shop.tell("crm.synced", "left", json!({ "unsubscribed": true })).await?;
+    let bounce = ["suppression", "add", "bounced@example.org", "--reason", "hard-bounce"];
     shop.run(&bounce).await?;
     for who in ["id=left", "id=bounced", "id=plain"] {
-        shop.run(&["customer", "erase", who, "--reason", "request"])
-            .await?;
+        shop.run(&["customer", "erase", who, "--reason", "request"]).await?;
     }
     shop.run(&bounce).await?;
     let list = shop.run(&["suppression", "list"]).await?;
-    ensure!(
-        list.matches("sha256:").count() == 2 && !list.contains("example.org"),
-        "{list}"
-    );
+    ensure!(list.matches("sha256:").count() == 2 && !list.contains("example.org"), "{list}");
     for (who, arrives) in [("left", false), ("bounced", false), ("plain", true)] {
         let address = format!("{who}@example.org");
-        ensure!(
-            shop.offer(&format!("new-{who}"), &address).await? == arrives,
-            "{who}"
-        );
+        ensure!(shop.offer(&format!("new-{who}"), &address).await? == arrives, "{who}");
     }
-    shop.run(&["suppression", "remove", "bounced@example.org"])
-        .await?;
+    shop.run(&["suppression", "remove", "bounced@example.org"]).await?;
     ensure!(shop.offer("mended", "bounced@example.org").await?);
     Ok(())
 }
@@ -252,26 +181,14 @@ async fn a_hook_forgets_its_deliveries() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
     let cli = server.commands();
     publish(&server.client()?, JOURNEY).await?;
-    let put = [
-        "hook",
-        "put",
-        "form",
-        "--type",
-        "l.tick",
-        "--customer",
-        "crm=/id",
-    ];
+    let put = ["hook", "put", "form", "--type", "l.tick", "--customer", "crm=/id"];
     let hook = cli.ends(0, &put).await?;
-    let url = hook
-        .split_whitespace()
-        .find(|word| word.starts_with("http://"))
-        .unwrap_or_default();
+    let url = hook.split_whitespace().find(|word| word.starts_with("http://")).unwrap_or_default();
     let body = json!({ "id": WORDS[0], "text": WORDS[3] }).to_string();
     ensure!(http::post(url, &[], &body).await?.status == 200);
     let show = ["hook", "show", "form", "--json"];
     says(&cli.ends(0, &show).await?, WORDS[3])?;
-    cli.ends(0, &["customer", "erase", ADA, "--reason", "request"])
-        .await?;
+    cli.ends(0, &["customer", "erase", ADA, "--reason", "request"]).await?;
     until("the delivery is forgotten", WHOLE, async || {
         let shown = cli.ends(0, &show).await?;
         Ok((!WORDS.iter().any(|word| shown.contains(word))).then_some(()))
@@ -286,35 +203,25 @@ async fn a_deleted_workspace_leaves_no_customer_in_files_or_restores() -> Result
     cli.ends(0, &["workspace", "create", "acme"]).await?;
     let acme = client.with_workspace("acme");
     link_identifiers(&acme).await?;
-    for (client, identifiers) in [
-        (&acme, format!("{ADA} {ADA_EMAIL}")),
-        (&client, "crm=bob".to_owned()),
-    ] {
+    for (client, identifiers) in
+        [(&acme, format!("{ADA} {ADA_EMAIL}")), (&client, "crm=bob".to_owned())]
+    {
         publish(client, JOURNEY).await?;
         send(client, signal("l.tick", "1", &identifiers)).await?;
     }
     let address = &ADA_EMAIL["email=".len()..];
-    cli.ends(0, &["suppression", "add", address, "--workspace", "acme"])
-        .await?;
+    cli.ends(0, &["suppression", "add", address, "--workspace", "acme"]).await?;
     let place = server.scratch().join("backups").display().to_string();
     cli.ends(0, &["backup", "now", "--to", &place]).await?;
 
-    cli.ends(0, &["workspace", "delete", "acme", "--erase-now", "--yes"])
-        .await?;
+    cli.ends(0, &["workspace", "delete", "acme", "--erase-now", "--yes"]).await?;
     until("its customers are erased", WHOLE, async || {
         let receipts = acme.erasures(0, "").await?.erasures;
         Ok(receipts.first().and_then(|receipt| receipt.erased_at))
     })
     .await?;
-    let purge = [
-        "customer",
-        "erase",
-        "crm=nobody",
-        "--reason",
-        "purge",
-        "--allow-unknown",
-        "--now",
-    ];
+    let purge =
+        ["customer", "erase", "crm=nobody", "--reason", "purge", "--allow-unknown", "--now"];
     cli.ends(0, &purge).await?;
     until("its receipt is complete", WHOLE, async || {
         let receipts = acme.erasures(0, "").await?.erasures;
@@ -326,9 +233,7 @@ async fn a_deleted_workspace_leaves_no_customer_in_files_or_restores() -> Result
     disk_is_clean(&server, &[])?;
 
     let (mut new, _) = restored(&place, Setup::default()).await?;
-    new.client()?
-        .customer(&who("crm=bob"), Read::default())
-        .await?;
+    new.client()?.customer(&who("crm=bob"), Read::default()).await?;
     new.kill()?;
     disk_is_clean(&new, &[])
 }

@@ -32,25 +32,14 @@ async fn has_expired(client: &Client) -> Result<bool> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn ended_executions_expire_everywhere_but_their_customer_is_remembered() -> Result<()> {
-    let setup = Setup {
-        shards: 1,
-        ..Setup::default()
-    }
-    .many_checkpoints();
+    let setup = Setup { shards: 1, ..Setup::default() }.many_checkpoints();
     let mut cluster = Cluster::start(
         3,
-        setup
-            .env("SOJOURN_LIMITS__DEDUP_SECONDS", "1")
-            .env("SOJOURN_RETENTION__ENDED", "3s"),
+        setup.env("SOJOURN_LIMITS__DEDUP_SECONDS", "1").env("SOJOURN_RETENTION__ENDED", "3s"),
     )
     .await?;
     let (client, ann) = (cluster.client()?, customer("ann"));
-    let place = cluster
-        .node(0)
-        .scratch()
-        .join("backups")
-        .display()
-        .to_string();
+    let place = cluster.node(0).scratch().join("backups").display().to_string();
     publish(&client, VISITS).await?;
     send(
         &client,
@@ -58,25 +47,12 @@ async fn ended_executions_expire_everywhere_but_their_customer_is_remembered() -
     )
     .await?;
     send(&client, signal("shop.opened", &customer("bo"), "1")).await?;
-    cluster
-        .commands()
-        .ends(0, &["backup", "now", "--to", &place])
-        .await?;
+    cluster.commands().ends(0, &["backup", "now", "--to", &place]).await?;
     cluster.kill(2)?;
     send(&client, signal("shop.closed", &ann, "2")).await?;
-    until("it expires", WHOLE, async || {
-        Ok(has_expired(&client).await?.then_some(()))
-    })
-    .await?;
+    until("it expires", WHOLE, async || Ok(has_expired(&client).await?.then_some(()))).await?;
     for command in ["show", "timeline"] {
-        let args = [
-            "execution",
-            command,
-            "--journey",
-            "visits",
-            "--customer",
-            "id=ann",
-        ];
+        let args = ["execution", command, "--journey", "visits", "--customer", "id=ann"];
         let refusal = cluster.commands().ends(1, &args).await?;
         ensure!(refusal.contains("deleted by retention"), "{refusal}");
     }
@@ -85,10 +61,7 @@ async fn ended_executions_expire_everywhere_but_their_customer_is_remembered() -
 
     // The first backup has the start of Ann's execution, and this incremental one has its expiry. Neither has the event that
     // ended it.
-    let backup = cluster
-        .commands()
-        .json(&["backup", "now", "--to", &place])
-        .await?;
+    let backup = cluster.commands().json(&["backup", "now", "--to", &place]).await?;
     ensure!(backup["full"] == false, "{backup}");
     let (mut new, _) = restored(&place, Setup::default()).await?;
     new.kill()?;

@@ -79,31 +79,22 @@ fn event(id: &str, subject: &str, rest: &str) -> String {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn data_arrives_unchanged_in_every_mode() -> Result<()> {
     let shop = Shop::start().await?;
-    for (stage, data) in [
-        ("exact", r#"{"card":89314404000000000015}"#),
-        ("list", "[7,8]"),
-        ("text", r#""hello""#),
-    ] {
+    for (stage, data) in
+        [("exact", r#"{"card":89314404000000000015}"#), ("list", "[7,8]"), ("text", r#""hello""#)]
+    {
         let names = ["binary", "structured", "batch", "base64"].map(|m| format!("{stage}-{m}"));
         let [binary, structured, batch, base64] = &names;
         let plain = format!(r#""data":{data}"#);
         let packed = format!(r#""data_base64":"{}""#, BASE64_STANDARD.encode(data));
         ensure!(shop.binary(binary, "application/json", data).await?.status == 200);
-        shop.send(STRUCTURED, &event("1", structured, &plain), 200)
-            .await?;
+        shop.send(STRUCTURED, &event("1", structured, &plain), 200).await?;
         let events = [event("2", batch, &plain), event("3", base64, &packed)];
-        shop.send(BATCH, &format!("[{}]", events.join(",")), 200)
-            .await?;
+        shop.send(BATCH, &format!("[{}]", events.join(",")), 200).await?;
         for name in &names {
             shop.reaches(name, stage).await?;
         }
     }
-    ensure!(
-        shop.binary("plain", "text/plain; charset=utf-8", "hello")
-            .await?
-            .status
-            == 200
-    );
+    ensure!(shop.binary("plain", "text/plain; charset=utf-8", "hello").await?.status == 200);
     shop.reaches("plain", "text").await?;
     for media in ["text/plain", "application/x-www-form-urlencoded"] {
         let mislabelled = shop.binary("mislabelled", media, r#"{"card":1}"#).await?;
@@ -153,10 +144,7 @@ async fn a_batch_without_a_valid_event_is_refused() -> Result<()> {
     ensure!((0..3).all(|n| results[n]["error"].is_string()), "{results}");
 
     let results = shop.send(BATCH, &format!("[{no_id},{valid}]"), 200).await?;
-    ensure!(
-        results[0]["error"].is_string() && results[1]["fate"] == "started",
-        "{results}"
-    );
+    ensure!(results[0]["error"].is_string() && results[1]["fate"] == "started", "{results}");
     ensure!(shop.send(BATCH, "[]", 200).await? == json!([]));
     shop.send(BATCH, &format!("[{valid}] x"), 400).await?;
     Ok(())

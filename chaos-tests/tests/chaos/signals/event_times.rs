@@ -38,10 +38,7 @@ async fn seconds_and_milliseconds_are_recognised_on_every_route() -> Result<()> 
         let order = |route: &str| placed(&format!("{route}-{unit}"), time / micros);
         let note = format!("was read as {unit}");
 
-        let request = SendRequest {
-            signal: Some(order("unary").wire),
-            ..Default::default()
-        };
+        let request = SendRequest { signal: Some(order("unary").wire), ..Default::default() };
         let unary = grpc.send(request).await?.into_inner().receipt;
         let mut receipts = vec![unary.context("a receipt")?];
         let request = SendBatchRequest {
@@ -111,21 +108,13 @@ async fn dates_and_history_are_never_reinterpreted() -> Result<()> {
     };
     for (who, time, occurred, notes) in [
         ("text", json!(date.to_string()), number, 0),
-        (
-            "offset",
-            json!("2023-11-14T23:13:20.5+01:00"),
-            1_700_000_000_500_000,
-            0,
-        ),
+        ("offset", json!("2023-11-14T23:13:20.5+01:00"), 1_700_000_000_500_000, 0),
         ("number", json!(number), number * 1_000, 1),
         ("too-small", json!(5), 5, 1),
     ] {
         let receipt = &post(who, time).await?["receipt"];
         ensure!(receipt["occurred"] == occurred, "{who}: {receipt}");
-        ensure!(
-            receipt["notes"].as_array().map(Vec::len) == Some(notes),
-            "{who}: {receipt}"
-        );
+        ensure!(receipt["notes"].as_array().map(Vec::len) == Some(notes), "{who}: {receipt}");
     }
     for wrong in [json!("2023-11-14T23:13:20"), json!(1.5), json!(true)] {
         let error = &post("wrong", wrong).await?["fields"][0];
@@ -141,11 +130,7 @@ async fn dates_and_history_are_never_reinterpreted() -> Result<()> {
     });
     std::fs::write(&file, format!("{event}\n"))?;
     let cli = server.commands();
-    cli.ends(
-        0,
-        &["signal", "import", &file.display().to_string(), "--yes"],
-    )
-    .await?;
+    cli.ends(0, &["signal", "import", &file.display().to_string(), "--yes"]).await?;
     for who in ["id=history", "subject=file"] {
         let line = format!("execution count --customer {who} --started 1970-01-01..1970-12-31");
         let counted = cli.json(&Vec::from_iter(line.split(' '))).await?;

@@ -23,17 +23,13 @@ struct Shop {
 
 fn identifiers(pairs: &str) -> Vec<v1::Identifier> {
     let pairs = pairs.split(' ').filter_map(|pair| pair.split_once('='));
-    Vec::from_iter(pairs.map(|(name, value)| v1::Identifier {
-        name: name.into(),
-        value: value.into(),
-    }))
+    Vec::from_iter(
+        pairs.map(|(name, value)| v1::Identifier { name: name.into(), value: value.into() }),
+    )
 }
 
 fn step(customer: &str, data: &str) -> v1::Signal {
-    let json = v1::SignalJson {
-        data: data.into(),
-        attributes: String::new(),
-    };
+    let json = v1::SignalJson { data: data.into(), attributes: String::new() };
     v1::Signal {
         id: customer.into(),
         source: "shop".into(),
@@ -56,9 +52,7 @@ impl Shop {
         let guarded = Guarded::start().await?;
         guarded.workspace("shop").await?;
         publish(&guarded.admin()?.with_workspace("shop"), COUNTER).await?;
-        let channel = Endpoint::from_shared(guarded.server().url())?
-            .connect()
-            .await?;
+        let channel = Endpoint::from_shared(guarded.server().url())?.connect().await?;
         Ok(Shop {
             token: guarded.token("shop", "application").await?,
             signals: SignalsClient::new(channel.clone()).send_compressed(Gzip),
@@ -71,9 +65,7 @@ impl Shop {
         let mut request = Request::new(message);
         request.set_timeout(std::time::Duration::from_secs(60));
         let bearer = format!("Bearer {}", self.token);
-        request
-            .metadata_mut()
-            .insert("authorization", bearer.parse()?);
+        request.metadata_mut().insert("authorization", bearer.parse()?);
         Ok(request)
     }
 
@@ -85,20 +77,13 @@ impl Shop {
     /// Streams signals, and describes the result of each.
     async fn stream(&self, signals: Vec<v1::Signal>) -> Result<Vec<String>> {
         let mut results = vec![String::new(); signals.len()];
-        let requests = (0..)
-            .zip(signals)
-            .map(|(number, signal)| v1::SendStreamRequest {
-                number,
-                workspace: String::new(),
-                signal: Some(signal),
-            });
+        let requests = (0..).zip(signals).map(|(number, signal)| v1::SendStreamRequest {
+            number,
+            workspace: String::new(),
+            signal: Some(signal),
+        });
         let request = self.request(tokio_stream::iter(Vec::from_iter(requests)))?;
-        let mut responses = self
-            .signals
-            .clone()
-            .send_stream(request)
-            .await?
-            .into_inner();
+        let mut responses = self.signals.clone().send_stream(request).await?.into_inner();
         while let Some(response) = responses.message().await? {
             for ack in response.acks {
                 let result = ack.result.and_then(|item| item.result);
@@ -114,23 +99,16 @@ impl Shop {
 
     /// The variable `n` of the execution that Get returns, and of those that List returns.
     async fn find(&self, customer: &str) -> Result<(Option<i64>, Vec<i64>)> {
-        let execution = Some(v1::ExecutionRef {
-            identifiers: identifiers(customer),
-            ..Default::default()
-        });
-        let get = self.request(v1::GetExecutionRequest {
-            execution,
-            options: None,
-        })?;
+        let execution =
+            Some(v1::ExecutionRef { identifiers: identifiers(customer), ..Default::default() });
+        let get = self.request(v1::GetExecutionRequest { execution, options: None })?;
         let mut client = self.executions.clone();
         let found = match client.get(get).await {
             Err(status) if status.code() == Code::NotFound => None,
             response => response?.into_inner().execution,
         };
-        let mut list = v1::ListExecutionsRequest {
-            identifiers: identifiers(customer),
-            ..Default::default()
-        };
+        let mut list =
+            v1::ListExecutionsRequest { identifiers: identifiers(customer), ..Default::default() };
         let mut listed = Vec::new();
         loop {
             let page = client.list(self.request(list.clone())?).await?.into_inner();
@@ -148,14 +126,8 @@ impl Shop {
 async fn the_typed_stream_takes_json_text_and_refuses_anything_else() -> Result<()> {
     let shop = Shop::start().await?;
     let text = step("id=ada", r#"{"n":7}"#);
-    let both = v1::Signal {
-        data: r#"{"n":7}"#.into(),
-        ..text.clone()
-    };
-    let bytes = v1::Signal {
-        json: None,
-        ..both.clone()
-    };
+    let both = v1::Signal { data: r#"{"n":7}"#.into(), ..text.clone() };
+    let bytes = v1::Signal { json: None, ..both.clone() };
     let signals = vec![
         step("id=ada", "[object Object]"),
         step("id=ada", ""),
@@ -164,14 +136,7 @@ async fn the_typed_stream_takes_json_text_and_refuses_anything_else() -> Result<
         bytes,
         step("id=ada", "{}"),
     ];
-    let expected = [
-        "signal.data",
-        "signal.json",
-        "signal.data",
-        "ok",
-        "ok",
-        "differs",
-    ];
+    let expected = ["signal.data", "signal.json", "signal.data", "ok", "ok", "differs"];
     assert_eq!(shop.stream(signals).await?, expected);
     assert_eq!(shop.find("id=ada").await?, (Some(7), vec![7]));
     Ok(())
@@ -187,10 +152,7 @@ async fn a_query_finds_the_customer_whom_a_signal_would_reach() -> Result<()> {
     };
     // Without linking, only the first identifier counts.
     send("user_id=50 email=home@example.com", 50).await?;
-    assert_eq!(
-        shop.find("email=home@example.com user_id=99").await?,
-        (None, vec![])
-    );
+    assert_eq!(shop.find("email=home@example.com user_id=99").await?, (None, vec![]));
 
     shop.run("identity put user_id email").await?;
     send("user_id=1 email=home@example.com", 1).await?;
@@ -213,19 +175,11 @@ async fn a_query_finds_the_customer_whom_a_signal_would_reach() -> Result<()> {
     let listed = shop.run("execution list --customer user_id=1").await?;
     assert_eq!(listed.matches("user_id=").count(), 1, "{listed}");
 
-    shop.run("customer merge user_id=99 --into user_id=1 --reason duplicate")
-        .await?;
+    shop.run("customer merge user_id=99 --into user_id=1 --reason duplicate").await?;
     let (_, listed) = shop.find("email=home@example.com user_id=99").await?;
-    assert_eq!(
-        listed.len(),
-        2,
-        "one execution continues, and one has ended"
-    );
+    assert_eq!(listed.len(), 2, "one execution continues, and one has ended");
 
-    for command in [
-        "execution list --journey countr",
-        "execution count --journey countr",
-    ] {
+    for command in ["execution list --journey countr", "execution count --journey countr"] {
         says(&shop.run(command).await?, "there is no journey countr")?;
     }
     Ok(())

@@ -62,11 +62,7 @@ fn write(folder: &Path, name: &str, rows: &[(i64, &str, impl AsRef<str>)]) -> Re
     let mut text = "id,time,type,who,note\n".to_owned();
     for (n, (time, kind, who)) in rows.iter().enumerate() {
         let time = Timestamp::from_microsecond(*time)?;
-        let note = "x".repeat(if *kind == "shop.oversized" {
-            300_000
-        } else {
-            0
-        });
+        let note = "x".repeat(if *kind == "shop.oversized" { 300_000 } else { 0 });
         text += &format!("{name}-{n},{time},{kind},{},{note}\n", who.as_ref());
     }
     let path = folder.join(name);
@@ -85,17 +81,11 @@ async fn expect_mail(relay: &MailRelay, expected: &[&str]) -> Result<()> {
         let got = relay.got().into_iter();
         let mut got: Vec<String> = got
             .map(|mail| {
-                format!(
-                    "{} {}",
-                    mail.to.replace("@example.org", ""),
-                    mail.header("Subject")
-                )
+                format!("{} {}", mail.to.replace("@example.org", ""), mail.header("Subject"))
             })
             .collect();
         got.sort();
-        let complete = expected
-            .iter()
-            .all(|mail| got.iter().any(|got| got == mail));
+        let complete = expected.iter().all(|mail| got.iter().any(|got| got == mail));
         Ok(complete.then_some(got))
     })
     .await?;
@@ -107,10 +97,9 @@ async fn expect_mail(relay: &MailRelay, expected: &[&str]) -> Result<()> {
 async fn history_rebuilds_state_and_only_the_present_sends_mail() -> Result<()> {
     let (mut server, relay, client) = start().await?;
     send(&client, signal("web.signup", &customer("live"), "live")).await?;
-    let live = until_execution(&client, &customer("live"), "trial", "is welcomed", |e| {
-        e.owed.is_empty()
-    })
-    .await?;
+    let live =
+        until_execution(&client, &customer("live"), "trial", "is welcomed", |e| e.owed.is_empty())
+            .await?;
     let old = now() - 900 * DAY;
     let soon = now() + 600 * SECOND;
     let signups = [
@@ -132,10 +121,7 @@ async fn history_rebuilds_state_and_only_the_present_sends_mail() -> Result<()> 
     let signups = write(server.scratch(), "signups.csv", &signups)?;
     let later = write(server.scratch(), "later.csv", &later)?;
     // One row fails, hence the exit code.
-    let said = server
-        .commands()
-        .ends(1, &import(&["--history", &later, &signups]))
-        .await?;
+    let said = server.commands().ends(1, &import(&["--history", &later, &signups])).await?;
     ensure!(!said.contains("more than a day old"), "{said}");
 
     // The state is final once the command returns, and the log gives the same state again.
@@ -151,27 +137,19 @@ async fn history_rebuilds_state_and_only_the_present_sends_mail() -> Result<()> 
         ] {
             let e = execution(&client, &customer(who), "trial").await?;
             let found = (e.stage.as_str(), e.visit, e.entered_at, e.owed.len());
-            ensure!(
-                found == (stage, visit, old + since * DAY, 0),
-                "{who}: {e:?}"
-            );
+            ensure!(found == (stage, visit, old + since * DAY, 0), "{who}: {e:?}");
         }
         let e = execution(&client, &customer("live"), "trial").await?;
         ensure!(e.stage == "trial" && e.timers == live.timers, "{e:?}");
     }
     let timeline = ["execution", "timeline", "--customer", "id=never"];
-    says(
-        &server.commands().ends(0, &timeline).await?,
-        "history import",
-    )?;
+    says(&server.commands().ends(0, &timeline).await?, "history import")?;
 
     for who in ["never", "left"] {
         send(&client, signal("shop.paid", &customer(who), "today")).await?;
     }
-    until_execution(&client, &customer("left"), "trial", "owes nothing", |e| {
-        e.owed.is_empty()
-    })
-    .await?;
+    until_execution(&client, &customer("left"), "trial", "owes nothing", |e| e.owed.is_empty())
+        .await?;
     server.faults()?.skip_to(soon - 6 * SECOND)?;
     expect_mail(&relay, &["live Welcome", "never Thanks", "recent Lapsed"]).await?;
     let recent = execution(&client, &customer("recent"), "trial").await?;
@@ -181,9 +159,7 @@ async fn history_rebuilds_state_and_only_the_present_sends_mail() -> Result<()> 
 
 fn row(kind: &str, who: &str, time: i64, place: History) -> Result<Signal> {
     let signal = signal(kind, &customer(who), kind);
-    Ok(signal
-        .time(Timestamp::from_microsecond(time)?)
-        .history(place))
+    Ok(signal.time(Timestamp::from_microsecond(time)?).history(place))
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -194,15 +170,8 @@ async fn unfinished_and_held_history_survives_a_kill() -> Result<()> {
         send(&client, row("web.signup", who, old, History::More)?).await?;
     }
     let held = execution(&client, &customer("held"), "trial").await?.id;
-    server
-        .commands()
-        .ends(0, &["execution", "hold", &held, "--reason", "test"])
-        .await?;
-    send(
-        &client,
-        row("shop.paid", "held", old + 8 * DAY, History::Last)?,
-    )
-    .await?;
+    server.commands().ends(0, &["execution", "hold", &held, "--reason", "test"]).await?;
+    send(&client, row("shop.paid", "held", old + 8 * DAY, History::Last)?).await?;
     server.crash().await?;
 
     // Once this live email has arrived, the scheduler has run, and would have sent any emails that the import wrongly caused.
@@ -211,24 +180,13 @@ async fn unfinished_and_held_history_survives_a_kill() -> Result<()> {
     let returned = execution(&client, &customer("returned"), "trial").await?;
     ensure!(returned.visit == 4, "{returned:?}");
 
-    send(
-        &client,
-        row("shop.paid", "continued", old + DAY, History::Last)?,
-    )
-    .await?;
-    server
-        .commands()
-        .ends(0, &["execution", "resume", &held, "--reason", "test"])
-        .await?;
+    send(&client, row("shop.paid", "continued", old + DAY, History::Last)?).await?;
+    server.commands().ends(0, &["execution", "resume", &held, "--reason", "test"]).await?;
     for (who, visit, days) in [("continued", 2, 1), ("held", 3, 8)] {
-        let e = until_execution(&client, &customer(who), "trial", "has paid", |e| {
-            e.stage == "paid"
-        })
-        .await?;
-        ensure!(
-            (e.visit, e.entered_at, e.owed.len()) == (visit, old + days * DAY, 0),
-            "{e:?}"
-        );
+        let e =
+            until_execution(&client, &customer(who), "trial", "has paid", |e| e.stage == "paid")
+                .await?;
+        ensure!((e.visit, e.entered_at, e.owed.len()) == (visit, old + days * DAY, 0), "{e:?}");
     }
     expect_mail(&relay, &["returned Thanks"]).await
 }
@@ -247,27 +205,15 @@ async fn history_is_refused_until_an_upgrade_is_finished() -> Result<()> {
         id: "1".into(),
         source: "test".into(),
         r#type: "web.signup".into(),
-        identifiers: vec![wire::Identifier {
-            name: "id".into(),
-            value: "ann".into(),
-        }],
+        identifiers: vec![wire::Identifier { name: "id".into(), value: "ann".into() }],
         history: wire::History::Last.into(),
         ..Default::default()
     };
-    let request = wire::SendRequest {
-        workspace: String::new(),
-        signal: Some(signal),
-    };
-    let sent = SignalsClient::connect(server.url())
-        .await?
-        .send(request)
-        .await;
+    let request = wire::SendRequest { workspace: String::new(), signal: Some(signal) };
+    let sent = SignalsClient::connect(server.url()).await?.send(request).await;
     says(sent.err().context("it was accepted")?.message(), ADVICE)?;
 
-    server
-        .commands()
-        .ends(0, &["cluster", "upgrade", "--finish"])
-        .await?;
+    server.commands().ends(0, &["cluster", "upgrade", "--finish"]).await?;
     server.commands().ends(0, &args).await.map(drop)
 }
 
@@ -275,10 +221,7 @@ async fn history_is_refused_until_an_upgrade_is_finished() -> Result<()> {
 async fn importing(cluster: &Cluster, args: &[&str], receipts: u64) -> Result<std::process::Child> {
     let wanted = cluster.receipts().await? + receipts;
     let mut command = cluster.commands().command(args)?;
-    let child = command
-        .stdout(Stdio::null())
-        .stderr(Stdio::null())
-        .spawn()?;
+    let child = command.stdout(Stdio::null()).stderr(Stdio::null()).spawn()?;
     until("the import is in progress", PATIENCE, async || {
         Ok((cluster.receipts().await? >= wanted).then_some(()))
     })
@@ -322,15 +265,9 @@ async fn an_import_equals_the_simulation_although_an_owner_and_the_importer_are_
     let simulate = ["simulate", &journey, "--input", &file, "--until", &until];
     let simulate: Vec<&str> = simulate.into_iter().chain(MAPPING.split(' ')).collect();
     let expected = cluster.commands().json(&simulate).await?;
-    let found = cluster
-        .commands()
-        .json(&["journey", "report", "trial"])
-        .await?;
+    let found = cluster.commands().json(&["journey", "report", "trial"]).await?;
     let (expected, found) = (stages(&expected["reports"][0])?, stages(&found)?);
-    ensure!(
-        found == expected,
-        "imported {found:?}, simulated {expected:?}"
-    );
+    ensure!(found == expected, "imported {found:?}, simulated {expected:?}");
 
     send(&client, signal("web.signup", &customer("new"), "new")).await?;
     expect_mail(&relay, &["new Welcome"]).await
@@ -339,14 +276,9 @@ async fn an_import_equals_the_simulation_although_an_owner_and_the_importer_are_
 /// The exact metrics of each stage of a report.
 fn stages(report: &serde_json::Value) -> Result<Vec<String>> {
     let mut metrics = Vec::new();
-    for stage in report["stages"]
-        .as_array()
-        .with_context(|| format!("no stages in {report}"))?
-    {
+    for stage in report["stages"].as_array().with_context(|| format!("no stages in {report}"))? {
         for key in ["stage", "here", "entered", "completed", "mean_seconds"] {
-            let value = stage
-                .get(key)
-                .with_context(|| format!("no {key} in {stage}"))?;
+            let value = stage.get(key).with_context(|| format!("no {key} in {stage}"))?;
             metrics.push(format!("{key}: {value}"));
         }
     }
@@ -361,14 +293,9 @@ async fn on_terminal(cli: &Cli, args: &[&str], answer: &str) -> Result<(Option<i
     let (input, mut keys) = std::io::pipe()?;
     keys.write_all(answer.as_bytes())?;
     let mut script = Command::new("script");
-    script
-        .args(["-qec", &words.join(" "), "/dev/null"])
-        .stdin(input);
+    script.args(["-qec", &words.join(" "), "/dev/null"]).stdin(input);
     let ran = output(script).await?;
-    Ok((
-        ran.status.code(),
-        String::from_utf8_lossy(&ran.stdout).into_owned(),
-    ))
+    Ok((ran.status.code(), String::from_utf8_lossy(&ran.stdout).into_owned()))
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -377,11 +304,7 @@ async fn old_rows_that_would_act_get_a_prompt_or_a_warning() -> Result<()> {
     let (server, relay, _client) = start().await?;
     let (cli, old) = (server.commands(), now() - 900 * DAY);
     let file = |who: &str, time, kind: &str| {
-        write(
-            server.scratch(),
-            &format!("{who}.csv"),
-            &[(time, kind, who)],
-        )
+        write(server.scratch(), &format!("{who}.csv"), &[(time, kind, who)])
     };
 
     for (who, answer, code) in [("declined", "\n", 1), ("accepted", "y\n", 0)] {
@@ -391,42 +314,23 @@ async fn old_rows_that_would_act_get_a_prompt_or_a_warning() -> Result<()> {
         says(&said, "[y/N]")?;
         ensure!(exit == Some(code), "{exit:?}: {said}");
     }
-    let (exit, said) = on_terminal(
-        &cli,
-        &import(&["--yes", &file("forced", old, "web.signup")?]),
-        "",
-    )
-    .await?;
-    ensure!(
-        exit == Some(0) && !said.contains(WARNING),
-        "{exit:?}: {said}"
-    );
+    let (exit, said) =
+        on_terminal(&cli, &import(&["--yes", &file("forced", old, "web.signup")?]), "").await?;
+    ensure!(exit == Some(0) && !said.contains(WARNING), "{exit:?}: {said}");
 
-    let said = cli
-        .ends(0, &import(&[&file("script", old, "web.signup")?]))
-        .await?;
+    let said = cli.ends(0, &import(&[&file("script", old, "web.signup")?])).await?;
     says(&said, "warning: 1 row is more than a day old")?;
     says(&said, WARNING)?;
     let mut piped = cli.command(import(&["-", "--format", "csv"]))?;
     piped.stdin(std::fs::File::open(file("piped", old, "web.signup")?)?);
-    says(
-        &String::from_utf8_lossy(&output(piped).await?.stderr),
-        WARNING,
-    )?;
+    says(&String::from_utf8_lossy(&output(piped).await?.stderr), WARNING)?;
 
-    for (who, time, kind) in [
-        ("fresh", now() - DAY / 2, "web.signup"),
-        ("idle", old, "app.opened"),
-    ] {
+    for (who, time, kind) in [("fresh", now() - DAY / 2, "web.signup"), ("idle", old, "app.opened")]
+    {
         let said = cli.ends(0, &import(&[&file(who, time, kind)?])).await?;
         ensure!(!said.contains("more than a day old"), "{said}");
     }
-    let welcomed = [
-        "accepted Welcome",
-        "forced Welcome",
-        "fresh Welcome",
-        "piped Welcome",
-        "script Welcome",
-    ];
+    let welcomed =
+        ["accepted Welcome", "forced Welcome", "fresh Welcome", "piped Welcome", "script Welcome"];
     expect_mail(&relay, &welcomed).await
 }

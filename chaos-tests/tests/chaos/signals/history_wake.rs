@@ -51,10 +51,7 @@ async fn an_import_wakes_live_executions_once_and_only_within_its_limit() -> Res
     };
 
     says(&import(&shop, 0, "").await?, "--wake-at-most 3")?;
-    says(
-        &import(&shop, 1, "--wake-at-most 2").await?,
-        "nothing was woken",
-    )?;
+    says(&import(&shop, 1, "--wake-at-most 2").await?, "nothing was woken")?;
     ensure!(stages(&shop).await? == ["free", "free", "free"]);
     ensure!(shop.relay.asked().is_empty());
 

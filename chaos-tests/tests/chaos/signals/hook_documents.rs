@@ -42,11 +42,7 @@ async fn a_batch_keeps_its_good_events_and_lists_the_others() -> Result<()> {
     ensure!(first["counts"] == expected, "{first}");
     let signals = described(&received(&client, "mail").await?);
     ensure!(
-        signals
-            == [
-                "mail.click email=a@example.org crm=7",
-                "mail.open email=a@example.org"
-            ],
+        signals == ["mail.click email=a@example.org crm=7", "mail.open email=a@example.org"],
         "{signals:?}"
     );
 
@@ -71,16 +67,11 @@ async fn a_batch_keeps_its_good_events_and_lists_the_others() -> Result<()> {
     // This request has more events than fit in one internal batch, and more than the hook's rate limit allows per second.
     let events = (0..1_200).map(|n| json!({ "id": n, "event": "sent", "crm": n % 50 }));
     let large = json!({ "events": events.collect::<Vec<_>>() });
-    let url = put_hook(
-        &commands,
-        "bulk --each /events --type mail.sent --customer crm=/crm --rate 1",
-    )
-    .await?;
+    let url =
+        put_hook(&commands, "bulk --each /events --type mail.sent --customer crm=/crm --rate 1")
+            .await?;
     let accepted = post(&url, &[], &large).await?.with_status(200)?.json();
-    ensure!(
-        accepted["counts"] == json!({ "unused": 1_200 }),
-        "{accepted}"
-    );
+    ensure!(accepted["counts"] == json!({ "unused": 1_200 }), "{accepted}");
     let limited = post(&url, &[], &large).await?.with_status(429)?;
     says(&limited.head, "retry-after: 1")
 }
@@ -98,9 +89,7 @@ async fn forms_multipart_and_gzip_are_decoded_within_limits() -> Result<()> {
     let id = ("x-id", "1");
     let form = b"type=form&at=2026-03-02+11%3A00%3A00&data%5Bemail%5D=a%2Bb%40example.org&tag[]=x&tag[]=%C3%A9";
     let below = format!("{url}/any/path");
-    request("PUT", &below, &[FORM, id], form)
-        .await?
-        .with_status(200)?;
+    request("PUT", &below, &[FORM, id], form).await?.with_status(200)?;
 
     let part = |name: &str, value: &str| {
         format!("--b\r\nContent-Disposition: form-data; name={name}\r\n\r\n{value}\r\n")
@@ -123,11 +112,7 @@ async fn forms_multipart_and_gzip_are_decoded_within_limits() -> Result<()> {
 
     let signals = received(&client, "list").await?;
     ensure!(signals.len() == 3, "{signals:?}");
-    ensure!(
-        signals
-            .iter()
-            .all(|s| s.time == Some(1_772_445_600_000_000))
-    );
+    ensure!(signals.iter().all(|s| s.time == Some(1_772_445_600_000_000)));
     let of = |kind: &str| signals.iter().find(|s| s.r#type == kind).context("missing");
     let data = |kind: &str| anyhow::Ok(serde_json::from_slice::<Value>(&of(kind)?.data)?);
     ensure!(of("list.form")?.id == "list.form|1|a+b@example.org");
@@ -143,9 +128,7 @@ async fn forms_multipart_and_gzip_are_decoded_within_limits() -> Result<()> {
         (multipart, b"--b\r\nunfinished".as_slice(), 400),
         (FORM, b"a=%FF".as_slice(), 400),
     ] {
-        request("POST", &url, &[headers], body)
-            .await?
-            .with_status(status)?;
+        request("POST", &url, &[headers], body).await?.with_status(status)?;
     }
     ensure!(client.hook("list").await?.failures.len() == 5);
     Ok(())
@@ -155,17 +138,10 @@ async fn forms_multipart_and_gzip_are_decoded_within_limits() -> Result<()> {
 async fn an_identical_body_without_an_id_is_a_retry_only_for_a_while() -> Result<()> {
     let server = Server::start(Setup::default().with_faults()).await?;
     use_types(&server.client()?, &["desk.open"]).await?;
-    let url = put_hook(
-        &server.commands(),
-        "desk --type desk.open --customer id=/id",
-    )
-    .await?;
-    for (minutes, outcome) in [
-        (0, "accepted"),
-        (5, "duplicate"),
-        (31, "accepted"),
-        (35, "duplicate"),
-    ] {
+    let url = put_hook(&server.commands(), "desk --type desk.open --customer id=/id").await?;
+    for (minutes, outcome) in
+        [(0, "accepted"), (5, "duplicate"), (31, "accepted"), (35, "duplicate")]
+    {
         server.faults()?.clock(minutes * 60_000_000)?;
         let answer = post(&url, &[], &json!({ "id": 1 })).await?.json();
         ensure!(answer["outcome"] == outcome, "{minutes}: {answer}");
@@ -210,24 +186,14 @@ stages:
     let changes = ["open", "hold", "spam", "open"].map(|status| json!({ "status": status }));
     let body =
         |token: &str| json!({ "token": token, "owner": "ann@example.org", "changes": changes });
-    post(&url, &[], &body("near-secret"))
-        .await?
-        .with_status(401)?;
+    post(&url, &[], &body("near-secret")).await?.with_status(401)?;
     ensure!(received(&client, "desk").await?.is_empty());
-    let answer = post(&url, &[], &body("new-secret"))
-        .await?
-        .with_status(202)?;
+    let answer = post(&url, &[], &body("new-secret")).await?.with_status(202)?;
     ensure!(answer.body == "<ok/>", "{answer:?}");
     let ann = Identifier::new("email", "ann@example.org");
-    until_execution(&client, &ann, "ticket", "reopens", |e| {
-        e.stage == "reopened"
-    })
-    .await?;
+    until_execution(&client, &ann, "ticket", "reopens", |e| e.stage == "reopened").await?;
     let customer = client.customer(&ann, Read::default()).await?;
-    ensure!(
-        customer.attributes.contains_key("last_status"),
-        "{customer:?}"
-    );
+    ensure!(customer.attributes.contains_key("last_status"), "{customer:?}");
 
     let shown = commands.json(&["hook", "show", "desk"]).await?;
     let counts = json!({ "accepted": 3, "ignored": 1, "handshake": 4, "unauthorized": 1 });
@@ -242,19 +208,8 @@ stages:
     let large = json!({ "type": "a.b", "owner": "x".repeat(200_000), "events": vec![0; 100] });
     post(&copying, &[], &large).await?.with_status(413)?;
 
-    let update = [
-        "hook",
-        "put",
-        "desk",
-        "--type",
-        "a.b",
-        "--customer",
-        "id=/id",
-    ];
-    says(
-        &commands.ends(0, &update).await?,
-        "no longer checks signatures",
-    )?;
+    let update = ["hook", "put", "desk", "--type", "a.b", "--customer", "id=/id"];
+    says(&commands.ends(0, &update).await?, "no longer checks signatures")?;
     commands.ends(0, &["hook", "delete", "desk"]).await?;
     ensure!(put_document(&server, "desk", TICKETS, "--secret-env DESK").await? != url);
     Ok(())
@@ -303,22 +258,10 @@ async fn mistakes_in_a_document_are_refused_with_their_line() -> Result<()> {
         ("eahc: body", "line 3: unknown key `eahc`"),
         ("id: bdoy.id", "line 3: id: unknown name `bdoy`"),
         ("each: item.events", "unknown name `item`"),
-        (
-            "verify: { by: md5, given: body.s }",
-            "not one of hmac-sha256",
-        ),
-        (
-            "verify: { by: hmac-sha1, given: body.s, time: body.t }",
-            "must include `time`",
-        ),
-        (
-            "verify: { by: hmac-sha1, given: body.s }",
-            "secret_env or secret_file",
-        ),
-        (
-            "verify: { by: jwt, given: body.s, jwks: 'https://example.com/k' }",
-            "needs `claims`",
-        ),
+        ("verify: { by: md5, given: body.s }", "not one of hmac-sha256"),
+        ("verify: { by: hmac-sha1, given: body.s, time: body.t }", "must include `time`"),
+        ("verify: { by: hmac-sha1, given: body.s }", "secret_env or secret_file"),
+        ("verify: { by: jwt, given: body.s, jwks: 'https://example.com/k' }", "needs `claims`"),
         ("answer: { type: text/html }", "not one of text/plain"),
     ] {
         let refused = put_document(&server, "bad", &format!("{valid}{more}\n"), "").await;
@@ -354,15 +297,7 @@ async fn a_guarded_cluster_accepts_hooks_and_write_keys_but_limits_their_secrets
     let guarded = Guarded::start().await?;
     use_types(&guarded.admin()?, &["shop.seen", "app.Seen"]).await?;
     let token = guarded.token_with("default", &["signals.define"]).await?;
-    let put = [
-        "hook",
-        "put",
-        "shop",
-        "--type",
-        "shop.seen",
-        "--customer",
-        "id=/id",
-    ];
+    let put = ["hook", "put", "shop", "--type", "shop.seen", "--customer", "id=/id"];
     let saved = guarded.json(&token, &put).await?;
     let url = saved["address"].as_str().context("no address")?;
     let answer = post(url, &[], &json!({ "id": 1 })).await?.json();
@@ -375,15 +310,8 @@ async fn a_guarded_cluster_accepts_hooks_and_write_keys_but_limits_their_secrets
     let answer = post(&url, &[], &track).await?.json();
     ensure!(answer["counts"]["accepted"] == 1, "{answer}");
 
-    let with_secret = [
-        &put[..],
-        &["--hmac", "X-Signature", "--secret-env", "OTHER"],
-    ]
-    .concat();
-    says(
-        &guarded.ends(&token, 1, &with_secret).await?,
-        "cluster.access",
-    )
+    let with_secret = [&put[..], &["--hmac", "X-Signature", "--secret-env", "OTHER"]].concat();
+    says(&guarded.ends(&token, 1, &with_secret).await?, "cluster.access")
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -399,10 +327,8 @@ async fn an_erasure_removes_payloads_from_the_deliveries() -> Result<()> {
     says(&shown().await?, "lovelace")?;
     let erase = ["customer", "erase", "id=lovelace", "--reason", "request"];
     commands.ends(0, &erase).await?;
-    until(
-        "the payloads are gone",
-        Duration::from_secs(30),
-        async || Ok((!shown().await?.contains("lovelace")).then_some(())),
-    )
+    until("the payloads are gone", Duration::from_secs(30), async || {
+        Ok((!shown().await?.contains("lovelace")).then_some(()))
+    })
     .await
 }

@@ -14,10 +14,7 @@ const SECRET: &str = "whsec_c2hhcmVkIHdpdGggdGhlIHZlbmRvcg";
 
 /// Each preset with the signals that its sample produces.
 const PRESETS: [(&str, &[&str]); 10] = [
-    (
-        "calendly",
-        &["calendly.invitee.created email=ann@example.org"],
-    ),
+    ("calendly", &["calendly.invitee.created email=ann@example.org"]),
     (
         "hubspot",
         &[
@@ -33,27 +30,15 @@ const PRESETS: [(&str, &[&str]); 10] = [
             "sendgrid.spamreport email=annoyed@example.org",
         ],
     ),
-    (
-        "shopify",
-        &["shopify.orders.paid email=ann@example.org shopify_id=115310627314723954"],
-    ),
-    (
-        "stripe",
-        &["stripe.invoice.paid email=ann@example.org stripe_id=cus_Sample"],
-    ),
+    ("shopify", &["shopify.orders.paid email=ann@example.org shopify_id=115310627314723954"]),
+    ("stripe", &["stripe.invoice.paid email=ann@example.org stripe_id=cus_Sample"]),
     ("twilio", &["twilio.message.received phone=+15005550006"]),
-    (
-        "zendesk",
-        &["zendesk.ticket.status_changed zendesk_id=8447388090494"],
-    ),
+    ("zendesk", &["zendesk.ticket.status_changed zendesk_id=8447388090494"]),
     (
         "zoho_books",
         &["zoho_books.invoice.paid email=ann@example.org zoho_books_id=982000000567001"],
     ),
-    (
-        "zoho_crm",
-        &["zoho_crm.deal.won email=ann@example.org zoho_crm_id=554023000000527003"],
-    ),
+    ("zoho_crm", &["zoho_crm.deal.won email=ann@example.org zoho_crm_id=554023000000527003"]),
     (
         "zoho_desk",
         &["zoho_desk.ticket.update email=ann@example.org zoho_desk_id=31138000000573164"],
@@ -67,8 +52,7 @@ fn read(preset: &str, file: &str) -> Result<String> {
 
 fn headers(signed: &Value) -> Vec<(&str, &str)> {
     let all = signed.as_object().into_iter().flatten();
-    all.filter_map(|(name, value)| Some((name.as_str(), value.as_str()?)))
-        .collect()
+    all.filter_map(|(name, value)| Some((name.as_str(), value.as_str()?))).collect()
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -96,11 +80,7 @@ async fn each_preset_accepts_its_vendors_signature_and_no_other() -> Result<()> 
             "zoho_desk" => String::new(),
             _ => " --secret-env VENDOR".to_owned(),
         };
-        let url = put_hook(
-            &commands,
-            &format!("{name} --file {}{secret}", file.display()),
-        )
-        .await?;
+        let url = put_hook(&commands, &format!("{name} --file {}{secret}", file.display())).await?;
         let body = read(name, "sample.json").or_else(|_| read(name, "sample.form"))?;
         let url = format!("{url}?region=eu&account=7");
         requests.insert(name.to_owned(), json!({ "url": url, "body": body }));
@@ -112,10 +92,7 @@ async fn each_preset_accepts_its_vendors_signature_and_no_other() -> Result<()> 
     let input = json!({ "secret": SECRET, "requests": requests });
     let mut signed = run_script(signer, input.clone()).await?;
     signed["headers"]["shopify"] = run_script(shopify, input).await?;
-    std::fs::write(
-        &public_key,
-        signed["sendgrid_key"].as_str().context("no key")?,
-    )?;
+    std::fs::write(&public_key, signed["sendgrid_key"].as_str().context("no key")?)?;
     let key_set = signed["jwks"].to_string();
     let serve_keys = axum::routing::get(move || std::future::ready(key_set.clone()));
     let keys = axum::Router::new().route("/.well-known/jwks.json", serve_keys);
@@ -129,30 +106,17 @@ async fn each_preset_accepts_its_vendors_signature_and_no_other() -> Result<()> 
     let unchanged = ("", "");
     for (name, expected) in PRESETS {
         let headers = headers(&signed["headers"][name]);
-        send(name, &[FORM], unchanged)
-            .await?
-            .with_status(401)
-            .context(name)?;
+        send(name, &[FORM], unchanged).await?.with_status(401).context(name)?;
         // Zoho CRM and Desk do not sign the body.
         if !["zoho_crm", "zoho_desk"].contains(&name) {
-            send(name, &headers, ("0", "1"))
-                .await?
-                .with_status(401)
-                .context(name)?;
+            send(name, &headers, ("0", "1")).await?.with_status(401).context(name)?;
         }
         ensure!(received(&client, name).await?.is_empty(), "{name}");
         for _retry in 0..2 {
-            send(name, &headers, unchanged)
-                .await?
-                .with_status(200)
-                .context(name)?;
+            send(name, &headers, unchanged).await?.with_status(200).context(name)?;
         }
         let signals = received(&client, name).await?;
-        ensure!(
-            described(&signals) == expected,
-            "{:?}",
-            client.hook(name).await?
-        );
+        ensure!(described(&signals) == expected, "{:?}", client.hook(name).await?);
         let offered = read(name, "signals.yaml")?;
         for signal in &signals {
             says(&offered, &format!("type: {}\n", signal.r#type))?;
@@ -167,10 +131,7 @@ async fn each_preset_accepts_its_vendors_signature_and_no_other() -> Result<()> 
     let answer = send("twilio#stop", &stop_headers, unchanged).await?;
     ensure!(answer.body == "<Response/>", "{answer:?}");
     let listed = client.suppressions(Default::default()).await?.suppressions;
-    let mut listed: Vec<_> = listed
-        .iter()
-        .map(|s| (s.address.as_str(), s.reason()))
-        .collect();
+    let mut listed: Vec<_> = listed.iter().map(|s| (s.address.as_str(), s.reason())).collect();
     listed.sort();
     let expected = [
         ("+15005550007", SuppressionReason::Unsubscribed),
@@ -183,9 +144,7 @@ async fn each_preset_accepts_its_vendors_signature_and_no_other() -> Result<()> 
         "module": "Contacts", "operation": "update", "ids": ["11", "12"], "server_time": 1_772_445_600_000_u64, "token": SECRET,
     });
     let url = requests["zoho_crm"]["url"].as_str().context("no URL")?;
-    let answer = crate::support::senders::post(url, &[], &notification)
-        .await?
-        .json();
+    let answer = crate::support::senders::post(url, &[], &notification).await?.json();
     ensure!(answer["counts"] == json!({ "accepted": 2 }), "{answer}");
     let shown = format!("{:?}", client.hook("zoho_crm").await?);
     ensure!(!shown.contains(SECRET), "{shown}");

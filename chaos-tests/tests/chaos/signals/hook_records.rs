@@ -68,10 +68,7 @@ async fn reaches(client: &Client, name: &str, stage: &str) -> Result<()> {
 async fn keeps(cli: &Cli, hook: &str, waiting: u64, dropped: u64) -> Result<Value> {
     let what = format!("{hook} has {waiting} waiting and {dropped} dropped events");
     until(&what, PATIENCE, async || {
-        let kept = cli
-            .json(&["hook", "events", hook])
-            .await
-            .unwrap_or_default();
+        let kept = cli.json(&["hook", "events", hook]).await.unwrap_or_default();
         Ok((kept["waiting"] == waiting && kept["dropped"] == dropped).then_some(kept))
     })
     .await
@@ -102,10 +99,7 @@ async fn an_event_about_a_record_reaches_its_customer_once_through_any_node() ->
     }
     cluster.whole(3).await?;
     let kept = keeps(&cli, "shop", 1, 0).await?;
-    says(
-        &kept.to_string(),
-        "the customer of order 17 has not been determined",
-    )?;
+    says(&kept.to_string(), "the customer of order 17 has not been determined")?;
     let urls = (0..3).map(|place| at(cluster.node(place), &shop));
     let urls = urls.collect::<Result<Vec<_>>>()?;
     expect(&urls[1], order(2, "ann", 17, 0), json!({ "accepted": 1 })).await?;
@@ -133,9 +127,7 @@ async fn an_event_about_a_record_reaches_its_customer_once_through_any_node() ->
     ]);
     post(&urls[0], &[], &deal).await?.with_status(200)?;
     let second_contact = contact(8, "bob", false, 42);
-    post(&urls[2], &[], &second_contact)
-        .await?
-        .with_status(200)?;
+    post(&urls[2], &[], &second_contact).await?.with_status(200)?;
     post(&urls[1], &[], &deal).await?.with_status(200)?;
     reaches(&client, "ann", "two").await?;
     reaches(&client, "bob", "two").await?;
@@ -169,34 +161,18 @@ async fn records_follow_a_merge_and_vanish_with_an_erasure_even_from_a_backup() 
         { "type": "refund", "id": 6, "order": 8, "from": "ann@example.org" },
         refund(7, 9),
     ]);
-    expect(
-        &shop,
-        undelivered,
-        json!({ "no_customer": 1, "waiting": 2 }),
-    )
-    .await?;
+    expect(&shop, undelivered, json!({ "no_customer": 1, "waiting": 2 })).await?;
     keeps(&cli, "shop", 2, 1).await?;
     let place = server.scratch().join("backups").display().to_string();
     let id = backup(&server, &place).await?;
-    let erase = [
-        "customer",
-        "erase",
-        "email=ann@example.org",
-        "--reason",
-        "asked",
-        "--yes",
-    ];
+    let erase = ["customer", "erase", "email=ann@example.org", "--reason", "asked", "--yes"];
     cli.ends(0, &erase).await?;
     let recorded = server.scratch().join("backups/erasures");
-    until(
-        "the backup location has the erasure",
-        PATIENCE,
-        async || {
-            let files = std::fs::read_dir(&recorded).into_iter().flatten().flatten();
-            let mut names = files.map(|file| file.file_name().to_string_lossy().into_owned());
-            Ok(names.find(|name| name.bytes().all(|b| b.is_ascii_hexdigit())))
-        },
-    )
+    until("the backup location has the erasure", PATIENCE, async || {
+        let files = std::fs::read_dir(&recorded).into_iter().flatten().flatten();
+        let mut names = files.map(|file| file.file_name().to_string_lossy().into_owned());
+        Ok(names.find(|name| name.bytes().all(|b| b.is_ascii_hexdigit())))
+    })
     .await?;
     let (restored, _) = restore(&place, &id, Setup::default()).await?;
 
@@ -248,32 +224,17 @@ async fn dropped_events_are_replayed_once_with_their_original_time() -> Result<(
     let kept = keeps(&cli, "shop", 0, 3).await?;
     ensure!(!kept.to_string().contains("sesame"), "{kept}");
     let replay = ["hook", "replay", "shop"];
-    says(
-        &cli.ends(1, &replay).await?,
-        "0 delivered, 0 skipped, 3 still failing",
-    )?;
+    says(&cli.ends(1, &replay).await?, "0 delivered, 0 skipped, 3 still failing")?;
 
     // The fix also changes the signal type, so deduplication would not catch Ann's event. The replay must resend only the items
     // that failed.
-    let fixed = document(
-        "[body.events, body.items]",
-        "[item.email, item.mail]",
-        "shop.order",
-    );
+    let fixed = document("[body.events, body.items]", "[item.email, item.mail]", "shop.order");
     put_document(&server, "shop", &fixed, "--secret-env TOKEN").await?;
-    let tried = cli
-        .ends(1, &["hook", "replay", "shop", "--dry-run"])
-        .await?;
+    let tried = cli.ends(1, &["hook", "replay", "shop", "--dry-run"]).await?;
     says(&tried, "3 would be delivered, 0 skipped, 1 still failing")?;
     ensure!(received(&client, "shop").await?.is_empty());
-    says(
-        &cli.ends(1, &replay).await?,
-        "3 delivered, 0 skipped, 1 still failing",
-    )?;
-    says(
-        &cli.ends(1, &replay).await?,
-        "0 delivered, 0 skipped, 1 still failing",
-    )?;
+    says(&cli.ends(1, &replay).await?, "3 delivered, 0 skipped, 1 still failing")?;
+    says(&cli.ends(1, &replay).await?, "0 delivered, 0 skipped, 1 still failing")?;
     let signals = received(&client, "shop").await?;
     let on_time = |time: i64| (before..=after).contains(&time);
     ensure!(

@@ -44,12 +44,9 @@ async fn basic_authentication_is_checked_and_hidden(bench: &Bench) -> Result<()>
     let url = hook(bench, "{ by: basic }", "app:old\napp:new:password").await?;
     let body = json!({ "id": "ann" });
     post(&url, &[], &body).await?.with_status(401)?;
-    for (credentials, status) in [
-        ("app:old", 200),
-        ("app:new:password", 200),
-        ("app:new", 401),
-        ("other:old", 401),
-    ] {
+    for (credentials, status) in
+        [("app:old", 200), ("app:new:password", 200), ("app:new", 401), ("other:old", 401)]
+    {
         let encoded = BASE64_STANDARD.encode(credentials);
         let header = format!("Basic {encoded}");
         let response = post(&url, &[("authorization", &header)], &body).await?;
@@ -67,10 +64,7 @@ async fn sns_trusts_only_its_topic_and_service(bench: &Bench) -> Result<()> {
     let Some(signer) = python("vendors.py") else {
         return Ok(());
     };
-    let (host, elsewhere) = (
-        KeyHost::bind().await?,
-        MockApi::start(|_| (200, Value::Null)).await?,
-    );
+    let (host, elsewhere) = (KeyHost::bind().await?, MockApi::start(|_| (200, Value::Null)).await?);
     let refused = "integration add amazon_ses --set topic=arn:aws:sns:s3-us-west-2:1:mail";
     says(&bench.run(1, refused).await?, "expected a topic's ARN")?;
     let add = format!("integration add amazon_ses --set topic={TOPIC} --url");
@@ -86,17 +80,11 @@ async fn sns_trusts_only_its_topic_and_service(bench: &Bench) -> Result<()> {
     let cases = [
         (foreign, 401),
         (json!({ "SigningCertURL": other_certificate }), 401),
-        (
-            json!({ "SigningCertURL": host.url.clone() + "/own.pem" }),
-            401,
-        ),
+        (json!({ "SigningCertURL": host.url.clone() + "/own.pem" }), 401),
         (json!({ "SignatureVersion": "3" }), 401),
         (confirmation("SubscriptionConfirmation"), 200),
         (confirmation("UnsubscribeConfirmation"), 200),
-        (
-            json!({ "SignatureVersion": "2", "Subject": "Für Ann" }),
-            200,
-        ),
+        (json!({ "SignatureVersion": "2", "Subject": "Für Ann" }), 200),
         (json!({ "Subject": null }), 200),
     ];
     let bounce = |address: String| {
@@ -174,15 +162,7 @@ async fn hooks_refuse_token_extensions_and_warn_without_an_audience() -> Result<
             "verify: {{ by: jwt, given: headers.token, claims: {{ {claims} }} }}\n{MAPPING}"
         );
         let file = bench.files.write("hook.yaml", &document)?;
-        let put = [
-            "hook",
-            "put",
-            "app",
-            "--file",
-            &file,
-            "--secret-file",
-            "key",
-        ];
+        let put = ["hook", "put", "app", "--file", &file, "--secret-file", "key"];
         let saved = cli.json(&put).await?;
         for reply in [&saved, &cli.json(&["hook", "show", "app"]).await?] {
             let warns = reply["warnings"].to_string().contains("no audience");

@@ -35,15 +35,10 @@ async fn hooks_from_shops_mailers_and_forms_reach_one_customer() -> Result<()> {
     let client = server.client()?;
     publish(&client, SHOP).await?;
     let put = async |words: &str| -> Result<String> {
-        let command: Vec<&str> = ["--json", "hook", "put"]
-            .into_iter()
-            .chain(words.split(' '))
-            .collect();
+        let command: Vec<&str> =
+            ["--json", "hook", "put"].into_iter().chain(words.split(' ')).collect();
         let answer = printed(&server.run(command).await?)?;
-        Ok(answer["address"]
-            .as_str()
-            .context("it has an address")?
-            .to_owned())
+        Ok(answer["address"].as_str().context("it has an address")?.to_owned())
     };
     let pay = put(
         "pay --type pay. --type-at /meta/event_name --customer email=/data/attributes/user_email \
@@ -58,16 +53,11 @@ async fn hooks_from_shops_mailers_and_forms_reach_one_customer() -> Result<()> {
     let ann = Identifier::new("email", "ann@example.org");
 
     let body = example("payment")?;
-    let right: String = hmac_sha256(b"of the shop", body.as_bytes())
-        .iter()
-        .map(|b| format!("{b:02x}"))
-        .collect();
-    for (signature, status, fate) in [
-        ("00", 401, ""),
-        ("", 401, ""),
-        (&right, 200, "started"),
-        (&right, 200, "duplicate"),
-    ] {
+    let right: String =
+        hmac_sha256(b"of the shop", body.as_bytes()).iter().map(|b| format!("{b:02x}")).collect();
+    for (signature, status, fate) in
+        [("00", 401, ""), ("", 401, ""), (&right, 200, "started"), (&right, 200, "duplicate")]
+    {
         let answer = http::post(&pay, &[("X-Signature", signature)], &body).await?;
         ensure!(answer.status == status, "{signature}: {answer:?}");
         let reply: Value = serde_json::from_str(&answer.body)?;
@@ -76,46 +66,26 @@ async fn hooks_from_shops_mailers_and_forms_reach_one_customer() -> Result<()> {
     let body = example("mail")?;
     let now = jiff::Timestamp::now().as_second();
     for (id, at, status) in [("m1", now - 400, 401), ("m1", now, 200)] {
-        let signed = [
-            id.as_bytes(),
-            b".",
-            at.to_string().as_bytes(),
-            b".",
-            body.as_bytes(),
-        ]
-        .concat();
-        let signature = format!(
-            "v1,{}",
-            BASE64_STANDARD.encode(hmac_sha256(b"of the mailer", &signed))
-        );
-        let headers = [
-            ("svix-id", id),
-            ("svix-timestamp", &at.to_string()),
-            ("svix-signature", &signature),
-        ];
+        let signed =
+            [id.as_bytes(), b".", at.to_string().as_bytes(), b".", body.as_bytes()].concat();
+        let signature =
+            format!("v1,{}", BASE64_STANDARD.encode(hmac_sha256(b"of the mailer", &signed)));
+        let headers =
+            [("svix-id", id), ("svix-timestamp", &at.to_string()), ("svix-signature", &signature)];
         let answer = http::post(&mail, &headers, &body).await?;
         ensure!(answer.status == status, "{answer:?}");
     }
     until_execution(&client, &ann, "shop", "has read it", |e| e.stage == "read").await?;
 
     let wrong = http::post(&pay, &[("X-Signature", &hex_of(b"{}"))], "{}").await?;
-    ensure!(
-        wrong.status == 422 && wrong.body.contains("/meta/event_name"),
-        "{wrong:?}"
-    );
+    ensure!(wrong.status == 422 && wrong.body.contains("/meta/event_name"), "{wrong:?}");
     let shown = client.hook("pay").await?;
     let answers: Vec<u32> = shown.deliveries.iter().map(|d| d.status).collect();
     ensure!(answers == [422, 200, 200, 401, 401], "{answers:?}");
-    ensure!(
-        shown.deliveries[2].customer == "email=ann@example.org",
-        "{shown:?}"
-    );
+    ensure!(shown.deliveries[2].customer == "email=ann@example.org", "{shown:?}");
 
     let renewed = client.renew_hook("pay", false, "story").await?;
-    ensure!(
-        renewed != pay && renewed.contains("/hooks/sjw_"),
-        "{renewed}"
-    );
+    ensure!(renewed != pay && renewed.contains("/hooks/sjw_"), "{renewed}");
     let body = example("payment")?;
     for address in [&pay, &renewed] {
         let answer = http::post(address, &[("X-Signature", &right)], &body).await?;
@@ -139,34 +109,20 @@ async fn events_come_in_three_forms_at_any_node_and_count_once() -> Result<()> {
     publish(&client, SHOP).await?;
     let event = |id: &str, kind: &str, who: &str| json!({ "specversion": "1.0", "id": id, "source": "https://shop.example/", "type": kind, "customer": format!("id={who}") });
     let address = |place: usize| format!("http://{}/events", cluster.node(place).http_address());
-    let structured = (
-        "content-type",
-        "application/cloudevents+json; charset=utf-8",
-    );
+    let structured = ("content-type", "application/cloudevents+json; charset=utf-8");
     let batch = ("content-type", "application/cloudevents-batch+json");
-    let many: Vec<Value> = (0..300)
-        .map(|n| event(&format!("s{n}"), "shop.seen", &format!("c{}", n % 100)))
-        .collect();
+    let many: Vec<Value> =
+        (0..300).map(|n| event(&format!("s{n}"), "shop.seen", &format!("c{}", n % 100))).collect();
     for (place, duplicate) in [(0, 0), (1, 300)] {
-        let answer = http::post(
-            &address(place),
-            &[batch],
-            &Value::from(many.clone()).to_string(),
-        )
-        .await?;
+        let answer =
+            http::post(&address(place), &[batch], &Value::from(many.clone()).to_string()).await?;
         let fates: Vec<Value> = serde_json::from_str(&answer.body)?;
         let repeated = fates.iter().filter(|r| r["fate"] == "duplicate").count();
-        ensure!(
-            answer.status == 200 && fates.len() == 300 && repeated == duplicate,
-            "{answer:?}"
-        );
+        ensure!(answer.status == 200 && fates.len() == 300 && repeated == duplicate, "{answer:?}");
     }
     let read = event("r1", "shop.read", "c7").to_string();
     let answer = http::post(&address(2), &[structured], &read).await?;
-    ensure!(
-        answer.status == 200 && answer.body.contains("moved"),
-        "{answer:?}"
-    );
+    ensure!(answer.status == 200 && answer.body.contains("moved"), "{answer:?}");
     let binary = [
         ("content-type", "application/json"),
         ("ce-specversion", "1.0"),
@@ -176,14 +132,8 @@ async fn events_come_in_three_forms_at_any_node_and_count_once() -> Result<()> {
         ("ce-customer", "id=c%38"),
     ];
     let answer = http::post(&address(2), &binary, r#"{"n":1}"#).await?;
-    ensure!(
-        answer.status == 200 && answer.body.contains("moved"),
-        "{answer:?}"
-    );
-    until_execution(&client, &customer("c8"), "shop", "has read it", |e| {
-        e.stage == "read"
-    })
-    .await?;
+    ensure!(answer.status == 200 && answer.body.contains("moved"), "{answer:?}");
+    until_execution(&client, &customer("c8"), "shop", "has read it", |e| e.stage == "read").await?;
 
     // A hook created on one node works on all of them, and lists the deliveries that any node received.
     let hook = Hook {

@@ -15,19 +15,11 @@ pub fn honest() -> v1::Signal {
 }
 
 pub fn identifier(name: &str, value: &str) -> v1::Identifier {
-    v1::Identifier {
-        name: name.into(),
-        value: value.into(),
-    }
+    v1::Identifier { name: name.into(), value: value.into() }
 }
 
 /// A case's name, a function that corrupts a valid signal, the field that the error must name, and a part of its message.
-pub type Case = (
-    &'static str,
-    Box<dyn Fn(&mut v1::Signal)>,
-    &'static str,
-    &'static str,
-);
+pub type Case = (&'static str, Box<dyn Fn(&mut v1::Signal)>, &'static str, &'static str);
 
 fn data(name: &'static str, json: impl Into<Bytes>, says: &'static str) -> Case {
     let json = json.into();
@@ -47,30 +39,10 @@ fn kind(kind: &'static str, says: &'static str) -> Case {
 
 pub fn cases() -> Vec<Case> {
     let mut cases: Vec<Case> = vec![
-        (
-            "no id",
-            Box::new(|s| s.id.clear()),
-            "signal.id",
-            "expected 1 to 128",
-        ),
-        (
-            "long id",
-            Box::new(|s| s.id = "i".repeat(129)),
-            "signal.id",
-            "129 bytes",
-        ),
-        (
-            "no source",
-            Box::new(|s| s.source.clear()),
-            "signal.source",
-            "expected 1 to 128",
-        ),
-        (
-            "odd source",
-            Box::new(|s| s.source = "a b".into()),
-            "signal.source",
-            "characters",
-        ),
+        ("no id", Box::new(|s| s.id.clear()), "signal.id", "expected 1 to 128"),
+        ("long id", Box::new(|s| s.id = "i".repeat(129)), "signal.id", "129 bytes"),
+        ("no source", Box::new(|s| s.source.clear()), "signal.source", "expected 1 to 128"),
+        ("odd source", Box::new(|s| s.source = "a b".into()), "signal.source", "characters"),
         (
             "no identifiers",
             Box::new(|s| s.identifiers.clear()),
@@ -166,11 +138,7 @@ pub fn cases() -> Vec<Case> {
         value("empty value", String::new(), "empty value"),
         value("blank value", " \t\u{2003} ".into(), "empty value"),
         value("long value", "v".repeat(257), "257 bytes"),
-        value(
-            "a value of a megabyte",
-            "v".repeat(1 << 20),
-            "bytes: expected at most 256",
-        ),
+        value("a value of a megabyte", "v".repeat(1 << 20), "bytes: expected at most 256"),
         value("nul", "go\u{0}od".into(), "U+0000"),
         value("bell", "go\u{7}od".into(), "U+0007"),
         value("next line", "go\u{85}od".into(), "U+0085"),
@@ -189,25 +157,13 @@ pub fn cases() -> Vec<Case> {
         data("not a number", "{\"a\":NaN}", "cannot be read"),
         data("infinity", "{\"a\":-Infinity}", "cannot be read"),
         data("beyond a double", "{\"a\":1e999}", "out of range"),
-        data(
-            "fit in 64 bits",
-            "{\"a\":9223372036854775808}",
-            "fit in 64 bits",
-        ),
-        data(
-            "below 64 bits",
-            "{\"a\":[-9223372036854775809]}",
-            "fit in 64 bits",
-        ),
+        data("fit in 64 bits", "{\"a\":9223372036854775808}", "fit in 64 bits"),
+        data("below 64 bits", "{\"a\":[-9223372036854775809]}", "fit in 64 bits"),
         data("deep lists", deep, "deeper than 64"),
         data("deep objects", objects, "deeper than 64"),
         data("half a character", &b"{\"a\":\"\xff\"}"[..], "not UTF-8"),
         data("half a pair", "{\"a\":\"\\ud800\"}", "cannot be read"),
-        data(
-            "a bare control character",
-            "{\"a\":\"\u{1}\"}",
-            "cannot be read",
-        ),
+        data("a bare control character", "{\"a\":\"\u{1}\"}", "cannot be read"),
         data("a byte order mark", "\u{feff}{}", "cannot be read"),
     ]);
     cases

@@ -46,10 +46,7 @@ pub fn violation(status: &tonic::Status, field: &str) -> Result<String> {
     );
     let found = status.get_details_bad_request();
     let found = found.with_context(|| format!("no field is named: {}", status.message()))?;
-    let one = found
-        .field_violations
-        .iter()
-        .find(|v| v.field.starts_with(field));
+    let one = found.field_violations.iter().find(|v| v.field.starts_with(field));
     let one = one.with_context(|| format!("no violation of {field}: {found:?}"))?;
     ensure!(
         !one.description.is_empty() && one.description.len() < 1_000,
@@ -67,58 +64,36 @@ async fn each_wrong_field_is_named_and_nothing_has_changed() -> Result<()> {
     for (name, change, field, says) in cases() {
         let mut hostile = honest();
         change(&mut hostile);
-        let request = v1::SendRequest {
-            signal: Some(hostile),
-            ..v1::SendRequest::default()
-        };
+        let request = v1::SendRequest { signal: Some(hostile), ..v1::SendRequest::default() };
         match signals.send(request).await {
             Ok(receipt) => bail!("{name}: it was taken: {receipt:?}"),
             Err(status) => {
                 let text = violation(&status, field).with_context(|| name)?;
-                ensure!(
-                    text.contains(says),
-                    "{name}: {text:?} does not say {says:?}"
-                );
+                ensure!(text.contains(says), "{name}: {text:?} does not say {says:?}");
             }
         }
     }
     let nothing = signals.send(v1::SendRequest::default()).await;
     violation(&nothing.err().context("no signal")?, "signal")?;
-    let elsewhere = v1::SendRequest {
-        workspace: "Not a Slug".into(),
-        signal: Some(honest()),
-    };
+    let elsewhere = v1::SendRequest { workspace: "Not a Slug".into(), signal: Some(honest()) };
     let elsewhere = signals.send(elsewhere).await;
     violation(&elsewhere.err().context("no workspace")?, "workspace")?;
     // If several fields are invalid, the error names them all.
     let mut both = honest();
     both.id.clear();
     both.data = "[".into();
-    let status = signals
-        .send(v1::SendRequest {
-            signal: Some(both),
-            ..v1::SendRequest::default()
-        })
-        .await;
+    let status =
+        signals.send(v1::SendRequest { signal: Some(both), ..v1::SendRequest::default() }).await;
     let status = status.err().context("two wrong fields")?;
     violation(&status, "signal.id")?;
     violation(&status, "signal.data")?;
 
     healthy(&mut server).await?;
-    ensure!(
-        figures(&client, "steps").await? == before,
-        "something was half done"
-    );
+    ensure!(figures(&client, "steps").await? == before, "something was half done");
     // The rejected signals did not use up their ID.
     let receipt = send(&client, signal("h.up", &customer("good"), "hostile")).await?;
-    ensure!(
-        !receipt.duplicate && receipt.word() == "moved",
-        "{receipt:?}"
-    );
-    ensure!(
-        records(&client, &customer("good")).await?.len() == 2,
-        "two records in all"
-    );
+    ensure!(!receipt.duplicate && receipt.word() == "moved", "{receipt:?}");
+    ensure!(records(&client, &customer("good")).await?.len() == 2, "two records in all");
     Ok(())
 }
 
@@ -138,13 +113,7 @@ fn field(number: u8, bytes: &[u8]) -> Vec<u8> {
 /// An encoded signal whose identifier is not valid UTF-8.
 fn broken_signal() -> Vec<u8> {
     let identifier = [field(1, b"id"), field(2, b"go\xffod")].concat();
-    [
-        field(1, b"broken"),
-        field(2, b"story"),
-        field(3, b"h.up"),
-        field(5, &identifier),
-    ]
-    .concat()
+    [field(1, b"broken"), field(2, b"story"), field(3, b"h.up"), field(5, &identifier)].concat()
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -159,10 +128,7 @@ async fn undecodable_messages_get_an_error_that_names_the_field() -> Result<()> 
     ensure!(text.contains("UTF-8"), "{text}");
     for (name, bytes) in [
         ("nonsense", vec![0xff; 64]),
-        (
-            "a length beyond the end",
-            vec![0x12, 0xff, 0xff, 0x03, 0x0a],
-        ),
+        ("a length beyond the end", vec![0x12, 0xff, 0xff, 0x03, 0x0a]),
         ("a number where a message belongs", vec![0x10, 0x01]),
         ("a varint without end", vec![0x80; 32]),
         // Each byte opens another nested protobuf group.
@@ -187,10 +153,7 @@ async fn undecodable_messages_get_an_error_that_names_the_field() -> Result<()> 
         "{status:?}"
     );
     healthy(&mut server).await?;
-    ensure!(
-        figures(&client, "steps").await? == before,
-        "something was half done"
-    );
+    ensure!(figures(&client, "steps").await? == before, "something was half done");
     Ok(())
 }
 
@@ -246,11 +209,7 @@ async fn a_stream_rejects_invalid_signals_individually_and_continues() -> Result
         let message = message.context("the stream ended")?;
         for ack in v1::StreamResponse::decode(message)?.acks {
             let result = ack.result.and_then(|r| r.result).context("a result")?;
-            ensure!(
-                results.insert(ack.number, result).is_none(),
-                "{} twice",
-                ack.number
-            );
+            ensure!(results.insert(ack.number, result).is_none(), "{} twice", ack.number);
         }
     }
     drop(sender);
@@ -267,10 +226,7 @@ async fn a_stream_rejects_invalid_signals_individually_and_continues() -> Result
                     .violations
                     .iter()
                     .any(|v| v.field.starts_with(field) && v.description.contains(says));
-                ensure!(
-                    named && e.code == tonic::Code::InvalidArgument as i32,
-                    "{name}: {e:?}"
-                );
+                ensure!(named && e.code == tonic::Code::InvalidArgument as i32, "{name}: {e:?}");
             }
         }
     }
@@ -281,10 +237,7 @@ async fn a_stream_rejects_invalid_signals_individually_and_continues() -> Result
         item_result::Result::Receipt(r) => bail!("broken bytes were taken: {r:?}"),
     }
     let after = &results[&(last + 1)];
-    ensure!(
-        matches!(after, item_result::Result::Receipt(_)),
-        "{after:?}"
-    );
+    ensure!(matches!(after, item_result::Result::Receipt(_)), "{after:?}");
     healthy(&mut server).await?;
     let visits = cases.len() as u32 + 1;
     ensure!(execution(&client, &customer("good"), "steps").await?.visit == visits);
@@ -310,10 +263,7 @@ async fn a_batch_has_limits_and_an_answer_for_each() -> Result<()> {
         let text = violation(&status, "signals")?;
         ensure!(text.contains("expected at most 1000"), "{text}");
     }
-    ensure!(
-        records(&client, &customer("good")).await?.len() == 1,
-        "nothing of it was taken"
-    );
+    ensure!(records(&client, &customer("good")).await?.len() == 1, "nothing of it was taken");
     let mut batch = many(1_000, 0);
     for n in [0, 499, 999] {
         batch.signals[n].id.clear();
@@ -327,10 +277,7 @@ async fn a_batch_has_limits_and_an_answer_for_each() -> Result<()> {
             }
             item_result::Result::Error(e) => {
                 let wrong = [0, 499, 999].contains(&n);
-                ensure!(
-                    wrong && e.violations.iter().any(|v| v.field == "signal.id"),
-                    "{n}: {e:?}"
-                );
+                ensure!(wrong && e.violations.iter().any(|v| v.field == "signal.id"), "{n}: {e:?}");
             }
         }
     }
@@ -345,10 +292,7 @@ async fn one_person_written_in_several_ways_is_one_customer() -> Result<()> {
     for (n, (written, also)) in [
         ("Zo\u{eb}", "  Zoe\u{308}\u{2003}"),
         ("\u{1e69}", "s\u{307}\u{323}"),
-        (
-            "\u{5e9}\u{5dc}\u{5d5}\u{5dd}",
-            "\u{5e9}\u{5dc}\u{5d5}\u{5dd} ",
-        ),
+        ("\u{5e9}\u{5dc}\u{5d5}\u{5dd}", "\u{5e9}\u{5dc}\u{5d5}\u{5dd} "),
         (
             "\u{1f468}\u{200d}\u{1f469}\u{200d}\u{1f467}",
             " \u{1f468}\u{200d}\u{1f469}\u{200d}\u{1f467}",
@@ -362,21 +306,11 @@ async fn one_person_written_in_several_ways_is_one_customer() -> Result<()> {
         let first = send(&client, signal("h.start", &one, &format!("a{n}"))).await?;
         ensure!(first.word() == "started", "{written:?}: {first:?}");
         let second = send(&client, signal("h.up", &two, &format!("b{n}"))).await?;
-        ensure!(
-            second.word() == "moved",
-            "{also:?} is another than {written:?}: {second:?}"
-        );
-        ensure!(
-            first.customer == second.customer,
-            "{first:?} and {second:?}"
-        );
+        ensure!(second.word() == "moved", "{also:?} is another than {written:?}: {second:?}");
+        ensure!(first.customer == second.customer, "{first:?} and {second:?}");
         server.crash().await?;
         let found = execution(&client, &two, "steps").await?;
-        ensure!(
-            found.stage == "two",
-            "after a crash {also:?} is in {}",
-            found.stage
-        );
+        ensure!(found.stage == "two", "after a crash {also:?} is in {}", found.stage);
     }
     let ada = Identifier::new("email", "Ada@Example.COM");
     send(&client, signal("h.start", &ada, "mail")).await?;
@@ -404,16 +338,11 @@ async fn odd_data_that_is_valid_is_kept_as_it_is() -> Result<()> {
     };
     ensure!(text == "nul \u{0}, bell \u{7}, \u{1f600}", "{text:?}");
     let entries = records(&client, &good).await?;
-    let sent = entries
-        .iter()
-        .find_map(|e| match e.cause.as_ref()?.cause.as_ref()? {
-            v1::timeline_entry::cause::Cause::Signal(s) if s.id == "odd" => Some(s.data.clone()),
-            _ => None,
-        });
-    ensure!(
-        sent.as_deref() == Some(odd.as_bytes()),
-        "stored as sent: {sent:?}"
-    );
+    let sent = entries.iter().find_map(|e| match e.cause.as_ref()?.cause.as_ref()? {
+        v1::timeline_entry::cause::Cause::Signal(s) if s.id == "odd" => Some(s.data.clone()),
+        _ => None,
+    });
+    ensure!(sent.as_deref() == Some(odd.as_bytes()), "stored as sent: {sent:?}");
     let again = send(&client, up).await?;
     ensure!(again.duplicate && !again.content_differs);
     // Reusing the ID with different content returns the original receipt, with a warning.
@@ -423,9 +352,6 @@ async fn odd_data_that_is_valid_is_kept_as_it_is() -> Result<()> {
     // A future event time is replaced with the current time, and the receipt says so.
     let ahead = jiff::Timestamp::from_microsecond(crate::support::now() + 86_400_000_000)?;
     let receipt = send(&client, signal("h.back", &good, "ahead").time(ahead)).await?;
-    ensure!(
-        receipt.time_ahead && receipt.occurred == receipt.at,
-        "{receipt:?}"
-    );
+    ensure!(receipt.time_ahead && receipt.occurred == receipt.at, "{receipt:?}");
     Ok(())
 }

@@ -121,10 +121,7 @@ async fn a_mistake_is_refused_with_the_field_that_caused_it() -> Result<()> {
     let large = " ".repeat((4 << 20) + 1);
     let too_large = api.post("signals/send", &large, 413).await?;
     assert_eq!(too_large["reason"], "too_large");
-    assert_eq!(
-        api.guarded.server().http("/api/v1/journeys/list").await?.0,
-        405
-    );
+    assert_eq!(api.guarded.server().http("/api/v1/journeys/list").await?.0, 405);
 
     let url = format!("{}/api/v1/journeys/list", api.url());
     let foreign = http::post(&url, &[("origin", "https://example.org")], "{}").await?;
@@ -244,11 +241,7 @@ async fn the_examples_of_the_api_guide_work() -> Result<()> {
     let without_stage = listed.lines().filter_map(|line| line.rsplit_once(' '));
     let mut customers: Vec<_> = without_stage.map(|(customer, _)| customer).collect();
     customers.sort_unstable();
-    let expected = [
-        "ada@example.com pro",
-        "alan@example.com free",
-        "grace@example.com free",
-    ];
+    let expected = ["ada@example.com pro", "alan@example.com free", "grace@example.com free"];
     assert_eq!(customers, expected);
     Ok(())
 }

@@ -41,11 +41,7 @@ async fn check_places(server: &Server, expected: &Expected) -> Result<()> {
 
 /// Imports a file into a new server, and checks the summary, reports, paths and timelines.
 async fn check_import(file: &Path, expected: &Expected) -> Result<()> {
-    let server = published(Setup {
-        shards: 32,
-        ..Setup::default()
-    })
-    .await?;
+    let server = published(Setup { shards: 32, ..Setup::default() }).await?;
     let summary = import_whole(&server.commands(), file).await?;
     check_fates(&summary, "fates", expected)?;
     check_report(&report(&server).await?, expected)?;
@@ -120,10 +116,7 @@ async fn a_simulation_matches_the_oracle_in_either_order() -> Result<()> {
         let part = Part::of(log.clone())?;
         check_simulation(&part.file, true, &part.expected).await?;
         let sorted = Expected::of(&log.by_time()?.rows)?;
-        ensure!(
-            sorted != part.expected,
-            "no event was reported late, so this proves little"
-        );
+        ensure!(sorted != part.expected, "no event was reported late, so this proves little");
         check_simulation(&part.file, false, &sorted).await?;
     }
     Ok(())
@@ -144,10 +137,7 @@ async fn the_same_file_again_is_all_duplicates_and_changes_nothing() -> Result<(
     let again = json(&output(import(&server, file, "30s")?).await?)?;
     check_again(&again, expected)?;
     let after = figures(&client, "loan").await?;
-    ensure!(
-        before == after,
-        "importing again changed {before:?} into {after:?}"
-    );
+    ensure!(before == after, "importing again changed {before:?} into {after:?}");
     check_report(&report(&server).await?, expected)
 }
 
@@ -164,9 +154,7 @@ async fn an_import_is_exact_despite_two_server_crashes() -> Result<()> {
     let mut server = published(Setup::default().many_checkpoints()).await?;
     let mut importing = Importing::start(import(&server, file, "60s")?)?;
     for _ in 0..2 {
-        importing
-            .reached(somewhere(&mut chance, rows), || server.receipts())
-            .await?;
+        importing.reached(somewhere(&mut chance, rows), || server.receipts()).await?;
         server.crash().await?;
     }
     let summary = json(&importing.output().await?)?;
@@ -185,17 +173,13 @@ async fn an_import_is_exact_after_being_resumed_twice() -> Result<()> {
     let mut server = published(Setup::default()).await?;
     // Kill both the server and the import, as a power cut would. The import's saved position is then slightly out of date.
     let mut importing = Importing::start(import(&server, file, "30s")?)?;
-    importing
-        .reached(somewhere(&mut chance, rows), || server.receipts())
-        .await?;
+    importing.reached(somewhere(&mut chance, rows), || server.receipts()).await?;
     server.kill()?;
     drop(importing);
     server.again().await?;
     // Kill only the server, and wait for the import to give up.
     let mut importing = Importing::start(import(&server, file, "15s")?)?;
-    importing
-        .reached(somewhere(&mut chance, rows), || server.receipts())
-        .await?;
+    importing.reached(somewhere(&mut chance, rows), || server.receipts()).await?;
     server.kill()?;
     let broken = importing.output().await?;
     ensure!(
@@ -204,22 +188,12 @@ async fn an_import_is_exact_after_being_resumed_twice() -> Result<()> {
         broken.status,
         String::from_utf8_lossy(&broken.stderr)
     );
-    ensure!(
-        json(&broken)?["files"][0]["complete"] == false,
-        "it is not complete"
-    );
+    ensure!(json(&broken)?["files"][0]["complete"] == false, "it is not complete");
     let error = String::from_utf8_lossy(&broken.stderr).into_owned();
-    ensure!(
-        error.contains("continue from there"),
-        "it says how to go on: {error}"
-    );
+    ensure!(error.contains("continue from there"), "it says how to go on: {error}");
     server.again().await?;
     let finished = output(import(&server, file, "30s")?).await?;
-    ensure!(
-        finished.status.success(),
-        "{}",
-        String::from_utf8_lossy(&finished.stderr)
-    );
+    ensure!(finished.status.success(), "{}", String::from_utf8_lossy(&finished.stderr));
     check_fates(&json(&finished)?, "first_fates", expected)?;
     check_report(&report(&server).await?, expected)?;
     check_places(&server, expected).await

@@ -84,10 +84,7 @@ async fn two_thousand_signals_of_one_customer_on_one_raw_stream_keep_their_order
                 Some(item_result::Result::Receipt(receipt)) => receipt,
                 other => anyhow::bail!("signal {}: {other:?}", ack.number),
             };
-            ensure!(
-                receipt.signal_id == format!("s{}", ack.number),
-                "{receipt:?}"
-            );
+            ensure!(receipt.signal_id == format!("s{}", ack.number), "{receipt:?}");
             let index = receipt.position.context("a position")?.index;
             ensure!(
                 positions.insert(ack.number, index).is_none(),
@@ -98,20 +95,11 @@ async fn two_thousand_signals_of_one_customer_on_one_raw_stream_keep_their_order
     }
     drop(sending.await?);
     let went = ids(&timeline(&client, &ann, "line").await?);
-    let sent: Vec<String> = std::iter::once("start".to_owned())
-        .chain((0..MANY).map(|n| format!("s{n}")))
-        .collect();
-    ensure!(
-        went == sent,
-        "the timeline has another order, of {} signals",
-        went.len()
-    );
+    let sent: Vec<String> =
+        std::iter::once("start".to_owned()).chain((0..MANY).map(|n| format!("s{n}"))).collect();
+    ensure!(went == sent, "the timeline has another order, of {} signals", went.len());
     for n in 1..MANY as u64 {
-        ensure!(
-            positions[&(n - 1)] <= positions[&n],
-            "signal {n} is before {}",
-            n - 1
-        );
+        ensure!(positions[&(n - 1)] <= positions[&n], "signal {n} is before {}", n - 1);
     }
     applied_at_most_once(&client, &[ann]).await
 }
@@ -127,12 +115,7 @@ async fn terminal(client: Client, who: Identifier, many: usize) -> Result<Vec<Re
     let mut receipts = Vec::new();
     for answer in pending {
         let outcome = answer.await?;
-        receipts.push(
-            outcome
-                .receipt()
-                .cloned()
-                .with_context(|| format!("{outcome:?}"))?,
-        );
+        receipts.push(outcome.receipt().cloned().with_context(|| format!("{outcome:?}"))?);
     }
     Ok(receipts)
 }
@@ -165,9 +148,8 @@ async fn concurrent_senders_keep_each_customers_order() -> Result<()> {
     let customers: Vec<_> = (0..8).map(|n| customer(&format!("c{n}"))).collect();
     for who in &customers {
         let went = ids(&timeline(&client, who, "line").await?);
-        let sent: Vec<String> = std::iter::once("start".to_owned())
-            .chain((0..many).map(|n| format!("s{n}")))
-            .collect();
+        let sent: Vec<String> =
+            std::iter::once("start".to_owned()).chain((0..many).map(|n| format!("s{n}"))).collect();
         ensure!(went == sent, "{who} went {went:?}");
     }
     receipts_tell_the_truth(&client, &receipts).await?;

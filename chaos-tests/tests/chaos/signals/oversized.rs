@@ -39,45 +39,30 @@ async fn long_lists_are_refused_before_they_are_decoded() -> Result<()> {
     let before = peak_memory(&server)?;
     let empty_items = |number| field(number, b"").repeat(4_000_000);
     for address in [server.addresses().grpc, server.http_address()] {
-        let channel = Channel::from_shared(format!("http://{address}"))?
-            .connect()
-            .await?;
+        let channel = Channel::from_shared(format!("http://{address}"))?.connect().await?;
         for (method, request, expected) in [
-            (
-                "/sojourn.v1.Signals/SendBatch",
-                empty_items(2),
-                "signals: too many signals",
-            ),
+            ("/sojourn.v1.Signals/SendBatch", empty_items(2), "signals: too many signals"),
             (
                 "/sojourn.v1.Signals/SendBatch",
                 field(2, &empty_items(5)),
                 "signals.identifiers: too many items",
             ),
-            (
-                "/sojourn.v1.Signals/PutTitles",
-                empty_items(2),
-                "titles: too many items",
-            ),
+            ("/sojourn.v1.Signals/PutTitles", empty_items(2), "titles: too many items"),
             (
                 "/sojourn.v1.Cluster/Verify",
                 field(1, &[1].repeat(8_000_000)),
                 "shards: too many items",
             ),
         ] {
-            let status = raw::unary(channel.clone(), method, request.into())
-                .await
-                .err();
+            let status = raw::unary(channel.clone(), method, request.into()).await.err();
             let status = status.context("a refusal")?;
             ensure!(status.code() == Code::InvalidArgument, "{status:?}");
             says(status.message(), expected)?;
         }
     }
 
-    let request = v1::StreamRequest {
-        number: 1,
-        workspace: String::new(),
-        signal: empty_items(5).into(),
-    };
+    let request =
+        v1::StreamRequest { number: 1, workspace: String::new(), signal: empty_items(5).into() };
     let requests = tokio_stream::once(Bytes::from(request.encode_to_vec()));
     let channel = Channel::from_shared(server.url())?.connect().await?;
     let mut acks = raw::stream(channel, "/sojourn.v1.Signals/Stream", requests).await?;
@@ -95,10 +80,7 @@ async fn large_json_is_refused_before_it_is_parsed() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
     let hook = async |flags: &str| {
         let command = format!("hook put {flags} --type shop.seen --customer id=/who");
-        let made = server
-            .commands()
-            .json(&command.split(' ').collect::<Vec<_>>())
-            .await?;
+        let made = server.commands().json(&command.split(' ').collect::<Vec<_>>()).await?;
         anyhow::Ok(made["address"].as_str().context("an address")?.to_owned())
     };
     let (whole, part) = (hook("whole").await?, hook("part --data-at /order").await?);
@@ -111,10 +93,7 @@ async fn large_json_is_refused_before_it_is_parsed() -> Result<()> {
     );
     let delivery = format!(r#"{{"who":"ann","order":{{"total":5}},"rest":{list}}}"#);
     let too_long = " ".repeat((4 << 20) + 1);
-    let (single, batch) = (
-        "application/cloudevents+json",
-        "application/cloudevents-batch+json",
-    );
+    let (single, batch) = ("application/cloudevents+json", "application/cloudevents-batch+json");
     for (url, media, body, status, expected) in [
         (&events, batch, &list, 413, "at most 1000 events"),
         (&events, single, &event, 422, "at most 262144 bytes"),
@@ -125,10 +104,7 @@ async fn large_json_is_refused_before_it_is_parsed() -> Result<()> {
     ] {
         let answer = http::post(url, &[("content-type", media)], body).await?;
         ensure!(answer.status == status, "{answer:?}");
-        says(
-            &serde_json::from_str::<Value>(&answer.body)?.to_string(),
-            expected,
-        )?;
+        says(&serde_json::from_str::<Value>(&answer.body)?.to_string(), expected)?;
     }
     let grown = peak_memory(&server)? - before;
     ensure!(grown < 100, "the requests took {grown} MiB");
@@ -141,11 +117,9 @@ async fn a_client_that_writes_everything_first_still_gets_its_refusal() -> Resul
     let address = server.addresses().http;
     // This is more than the sockets' buffers hold.
     let body = vec![b' '; 24 << 20];
-    for (path, status) in [
-        ("/api/v1/signals/send", "413"),
-        ("/events", "413"),
-        ("/api/v1/signals/unknown", "404"),
-    ] {
+    for (path, status) in
+        [("/api/v1/signals/send", "413"), ("/events", "413"), ("/api/v1/signals/unknown", "404")]
+    {
         let mut connection = TcpStream::connect(address).await?;
         let head = format!(
             "POST {path} HTTP/1.1\r\nhost: {address}\r\ncontent-type: application/json\r\ncontent-length: {}\r\n\r\n",
@@ -172,12 +146,8 @@ async fn leaked_connections_do_not_lock_others_out() -> Result<()> {
     );
     std::fs::write(&limited, script)?;
     std::fs::set_permissions(&limited, std::fs::Permissions::from_mode(0o700))?;
-    let server = Server::start(Setup {
-        binary: Some(limited),
-        shards: 1,
-        ..Setup::default()
-    })
-    .await?;
+    let server =
+        Server::start(Setup { binary: Some(limited), shards: 1, ..Setup::default() }).await?;
     let Addresses { grpc, http, .. } = server.addresses();
 
     let mut leaked = Vec::new();
@@ -185,9 +155,7 @@ async fn leaked_connections_do_not_lock_others_out() -> Result<()> {
         // Half of the connections stay open after one request, and the other half never send anything.
         let mut stream = TcpStream::connect(http).await?;
         if number % 2 == 0 {
-            stream
-                .write_all(b"GET /health HTTP/1.1\r\nhost: localhost\r\n\r\n")
-                .await?;
+            stream.write_all(b"GET /health HTTP/1.1\r\nhost: localhost\r\n\r\n").await?;
             stream.read_u8().await?;
         }
         leaked.extend([stream, TcpStream::connect(grpc).await?]);
@@ -200,14 +168,10 @@ async fn leaked_connections_do_not_lock_others_out() -> Result<()> {
 
     // The newest connections were not evicted to make room, so only the idle timeout can close them.
     for silent in leaked.iter().rev().take(2) {
-        until(
-            "a silent connection is closed",
-            Duration::from_secs(40),
-            async || {
-                let read = silent.try_read(&mut [0; 64]);
-                Ok(matches!(read, Ok(0)).then_some(()))
-            },
-        )
+        until("a silent connection is closed", Duration::from_secs(40), async || {
+            let read = silent.try_read(&mut [0; 64]);
+            Ok(matches!(read, Ok(0)).then_some(()))
+        })
         .await?;
     }
     Ok(())

@@ -16,19 +16,10 @@ use sojourn_client::Identifier;
 
 const IDS: &str =
     "hubspot_id stripe_id shopify_id zoho_crm_id zendesk_id zoho_books_id zoho_desk_id";
-const ORDERS: [[usize; 3]; 6] = [
-    [0, 1, 2],
-    [2, 1, 0],
-    [0, 2, 1],
-    [1, 0, 2],
-    [1, 2, 0],
-    [2, 0, 1],
-];
+const ORDERS: [[usize; 3]; 6] = [[0, 1, 2], [2, 1, 0], [0, 2, 1], [1, 0, 2], [1, 2, 0], [2, 0, 1]];
 
 fn yaml(text: &str) -> Result<Value> {
-    Ok(serde_json::from_str(
-        &sojourn_journey::document::to_json(text).context("not YAML")?,
-    )?)
+    Ok(serde_json::from_str(&sojourn_journey::document::to_json(text).context("not YAML")?)?)
 }
 
 fn list(value: &Value) -> &[Value] {
@@ -43,11 +34,7 @@ async fn run(shop: &Shop, line: &str) -> Result<String> {
 async fn install(shop: &Shop, preset: &str) -> Result<String> {
     let text =
         std::fs::read_to_string(workspace().join(format!("formats/presets/{preset}/hook.yaml")))?;
-    let lines = text
-        .split_once("verify:\n")
-        .context("no check")?
-        .1
-        .split_inclusive('\n');
+    let lines = text.split_once("verify:\n").context("no check")?.1.split_inclusive('\n');
     let hook = sojourn_client::wire::Hook {
         name: preset.to_owned(),
         document: lines.skip_while(|line| line.starts_with(' ')).collect(),
@@ -59,10 +46,7 @@ async fn install(shop: &Shop, preset: &str) -> Result<String> {
 
 async fn deliver(url: &str, event: &Value) -> Result<()> {
     let header = |name, key: &str| (name, event[key].as_str().unwrap_or_default());
-    let headers = [
-        header("x-shopify-topic", "topic"),
-        header("x-shopify-triggered-at", "at"),
-    ];
+    let headers = [header("x-shopify-topic", "topic"), header("x-shopify-triggered-at", "at")];
     let response = post(url, &headers, event).await?.with_status(200)?;
     ensure!(!response.body.contains("\"error\""), "{response:?}");
     Ok(())
@@ -70,15 +54,9 @@ async fn deliver(url: &str, event: &Value) -> Result<()> {
 
 /// Sends a signal to `NAME=VALUE`, and returns the key of the customer who got it.
 async fn reach(shop: &Shop, kind: &str, who: &Value) -> Result<String> {
-    let (name, value) = who
-        .as_str()
-        .and_then(|who| who.split_once('='))
-        .context("no identifier")?;
-    let probe = signal(
-        kind,
-        &Identifier::new(name, value),
-        &format!("{kind}{value}"),
-    );
+    let (name, value) =
+        who.as_str().and_then(|who| who.split_once('=')).context("no identifier")?;
+    let probe = signal(kind, &Identifier::new(name, value), &format!("{kind}{value}"));
     Ok(format!("{:?}", send(&shop.client, probe).await?.customer))
 }
 
@@ -103,14 +81,8 @@ async fn tell(
         }
     }
     let [old, new] = ["old", "new"].map(|name| format!("{name}{number}@example.org"));
-    eventually(&new, || {
-        shop.subjects(&old).len() + shop.subjects(&new).len() > 0
-    })
-    .await?;
-    ensure!(
-        shop.subjects(&old).is_empty(),
-        "{old} got the email in the order {order:?}"
-    );
+    eventually(&new, || shop.subjects(&old).len() + shop.subjects(&new).len() > 0).await?;
+    ensure!(shop.subjects(&old).is_empty(), "{old} got the email in the order {order:?}");
     Ok(())
 }
 
@@ -121,11 +93,7 @@ async fn tell_all(identity: &str) -> Result<()> {
     let stories = yaml(include_str!("preset_people.yaml"))?;
     for (index, story) in list(&stories).iter().enumerate() {
         let url = install(shop, story["preset"].as_str().unwrap_or_default()).await?;
-        let count = if list(&story["events"]).len() == 2 {
-            2
-        } else {
-            6
-        };
+        let count = if list(&story["events"]).len() == 2 { 2 } else { 6 };
         let each = (0..count).map(|n| tell(shop, &url, story, ORDERS[n], 100 + 10 * index + n));
         futures::future::try_join_all(each).await?;
     }
@@ -165,9 +133,7 @@ async fn a_merge_keeps_opt_outs_and_respects_unlinks_and_erasures() -> Result<()
 
     run(shop, "customer unlink hubspot_id=30 --reason mistake").await?;
     run(shop, "customer erase hubspot_id=41 --reason asked --yes").await?;
-    post(url, &[], &json!([merge(30, 31), merge(40, 41)]))
-        .await?
-        .with_status(200)?;
+    post(url, &[], &json!([merge(30, 31), merge(40, 41)])).await?.with_status(200)?;
     // Two contacts may share an address.
     let zoho = &install(shop, "zoho_crm").await?;
     for id in [1, 2] {
@@ -196,11 +162,8 @@ async fn a_large_order_and_twilios_other_signatures_are_accepted() -> Result<()>
     deliver(&install(shop, "shopify").await?, &order).await?;
     ensure!(received(&shop.client, "shopify").await?.len() == 1);
 
-    run(
-        shop,
-        "integration add twilio --only incoming --credential-env webhook_secret=VENDOR",
-    )
-    .await?;
+    run(shop, "integration add twilio --only incoming --credential-env webhook_secret=VENDOR")
+        .await?;
     let url = shop.client.hook("twilio").await?.address;
     let (origin, token) = url.split_once("/hooks/").context("no token")?;
     let host = origin.rsplit_once(':').context("no port")?.0;
@@ -210,19 +173,12 @@ async fn a_large_order_and_twilios_other_signatures_are_accepted() -> Result<()>
         (hmac::HMAC_SHA256, "http://example.org", 401),
     ] {
         let signed = format!("{origin}/hooks/{token}From+15005550006SmsStatusreceived");
-        let signature = BASE64_STANDARD.encode(hmac::sign(
-            &hmac::Key::new(algorithm, b"secret"),
-            signed.as_bytes(),
-        ));
+        let signature = BASE64_STANDARD
+            .encode(hmac::sign(&hmac::Key::new(algorithm, b"secret"), signed.as_bytes()));
         let headers = [FORM, ("x-twilio-signature", signature.as_str())];
-        request(
-            "POST",
-            &url,
-            &headers,
-            b"From=%2B15005550006&SmsStatus=received",
-        )
-        .await?
-        .with_status(status)?;
+        request("POST", &url, &headers, b"From=%2B15005550006&SmsStatus=received")
+            .await?
+            .with_status(status)?;
     }
     Ok(())
 }
@@ -256,11 +212,8 @@ async fn zoho_keeps_colleagues_apart_and_follows_an_address_through_deals_alone(
     publish(&shop.client, OFFER).await?;
     let url = &install(shop, "zoho_crm").await?;
     for (id, email) in [(8, "old1@example.org"), (9, "new1@example.org")] {
-        deliver(
-            url,
-            &json!({ "event": "deal.won", "id": id, "contact_id": 1, "email": email }),
-        )
-        .await?;
+        deliver(url, &json!({ "event": "deal.won", "id": id, "contact_id": 1, "email": email }))
+            .await?;
     }
     let story = json!({ "one": ["zoho_crm_id=1"], "apart": ["zoho_crm_id=2"], "events": [
         { "event": "lead.created", "module": "Leads", "id": 2, "email": "new%@example.org" },
@@ -334,19 +287,13 @@ async fn adding_or_changing_person_needs_the_permission_to_merge() -> Result<()>
         ..Default::default()
     };
     let refusal = developer.put_hook(hook.clone(), "test").await.err();
-    says(
-        &refusal.context("it was saved")?.to_string(),
-        "executions.override",
-    )?;
+    says(&refusal.context("it was saved")?.to_string(), "executions.override")?;
     guarded.admin()?.put_hook(hook.clone(), "test").await?;
     developer.put_hook(hook.clone(), "test").await?;
     let (mut hook, mut document) = (hook, document);
     document["person"]["duplicates"] = json!("item.others");
     hook.document = document.to_string();
     let refusal = developer.put_hook(hook, "test").await.err();
-    says(
-        &refusal.context("the change was saved")?.to_string(),
-        "executions.override",
-    )?;
+    says(&refusal.context("the change was saved")?.to_string(), "executions.override")?;
     Ok(())
 }

@@ -143,10 +143,7 @@ async fn check_signals(bench: &Bench, preset: &str, expected: &[Value]) -> Resul
     found.sort();
     headings.sort();
     let failures = bench.client.hook(preset).await?.failures;
-    ensure!(
-        found == headings && failures.is_empty(),
-        "{found:#?} {failures:?}"
-    );
+    ensure!(found == headings && failures.is_empty(), "{found:#?} {failures:?}");
     for (wanted, field) in expected {
         let Some((pointer, value)) = field.split_once('=') else {
             continue;
@@ -169,12 +166,7 @@ async fn every_event_reaches_its_customer_in_either_order() -> Result<()> {
     };
     let sequences = sojourn_journey::document::to_json(include_str!("preset_sequences.yaml"));
     let sequences: Map<String, Value> = serde_json::from_str(&sequences.context("not YAML")?)?;
-    let all = |key: &'static str| {
-        sequences
-            .values()
-            .flat_map(move |s| list(&s[key]))
-            .map(text)
-    };
+    let all = |key: &'static str| sequences.values().flat_map(move |s| list(&s[key])).map(text);
     let types: BTreeSet<&str> = all("signals").filter_map(|s| s.split(' ').next()).collect();
     let host = KeyHost::bind().await?;
     let (forwards, backwards) = tokio::try_join!(Bench::start(), Bench::start())?;
@@ -222,16 +214,13 @@ async fn every_event_reaches_its_customer_in_either_order() -> Result<()> {
         }
         let listed = bench.client.suppressions(Default::default()).await?;
         let listed = listed.suppressions.iter();
-        let listed: BTreeSet<_> = listed
-            .map(|entry| format!("{} {:?}", entry.address, entry.reason()))
-            .collect();
+        let listed: BTreeSet<_> =
+            listed.map(|entry| format!("{} {:?}", entry.address, entry.reason())).collect();
         let expected: BTreeSet<_> = all("suppressed").map(str::to_owned).collect();
         ensure!(listed == expected, "{order}: {listed:#?}");
     }
 
-    let forged = signed
-        .body("mailgun#forwards2")
-        .replace("\"token\": \"", "\"token\": \"0");
+    let forged = signed.body("mailgun#forwards2").replace("\"token\": \"", "\"token\": \"0");
     let url = text(&requests["mailgun#forwards2"]["url"]);
     let response = request("POST", url, &[], forged.as_bytes()).await?;
     response.with_status(401).map(drop)
@@ -280,14 +269,7 @@ async fn a_won_deal_emails_its_contact_in_any_order() -> Result<()> {
         ];
         post(url, &headers, &body).await?.with_status(200)
     };
-    let orders = [
-        [0, 1, 2],
-        [0, 2, 1],
-        [1, 0, 2],
-        [1, 2, 0],
-        [2, 0, 1],
-        [2, 1, 0],
-    ];
+    let orders = [[0, 1, 2], [0, 2, 1], [1, 0, 2], [1, 2, 0], [2, 0, 1], [2, 1, 0]];
     let mut addresses = Vec::new();
     for (n, order) in orders.into_iter().enumerate() {
         let (contact, deal) = (100 + n, 200 + n);

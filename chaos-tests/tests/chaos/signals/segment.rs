@@ -15,15 +15,8 @@ use sojourn_chaos_tests::wait::until;
 use sojourn_client::{Identifier, Paths, Read};
 use std::time::Duration;
 
-const IDENTITY: [&str; 7] = [
-    "identity",
-    "put",
-    "user_id",
-    "email",
-    "anonymous_id",
-    "--shared",
-    "anonymous_id",
-];
+const IDENTITY: [&str; 7] =
+    ["identity", "put", "user_id", "email", "anonymous_id", "--shared", "anonymous_id"];
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn calls_become_signals_and_link_a_visitor_to_a_user() -> Result<()> {
@@ -44,9 +37,7 @@ stages:
     let basic = [("authorization", basic.as_str())];
 
     let added = json!({ "anonymousId": "v1", "event": "Product Added", "messageId": "m1" });
-    post(&url("track"), &basic, &added)
-        .await?
-        .with_status(200)?;
+    post(&url("track"), &basic, &added).await?.with_status(200)?;
     let batch = json!({ "writeKey": key, "context": { "locale": "nl", "ip": "192.0.2.1" }, "batch": [
         { "type": "identify", "userId": 7, "anonymousId": "v1", "traits": { "email": "ann@example.org", "bio": "x".repeat(9_000) } },
         { "type": "track", "event": "No Customer" },
@@ -84,19 +75,11 @@ stages:
     says(&described(&signals).join("\n"), "shop.Pro_")?;
 
     let too_large = gzip(&vec![b' '; 600_000])?;
-    request("POST", &url("batch"), &[GZIP], &too_large)
-        .await?
-        .with_status(400)?;
-    request("POST", &url("track"), &basic, b"{")
-        .await?
-        .with_status(400)?;
+    request("POST", &url("batch"), &[GZIP], &too_large).await?.with_status(400)?;
+    request("POST", &url("track"), &basic, b"{").await?.with_status(400)?;
     post(&url("track"), &[], &added).await?.with_status(401)?;
-    commands
-        .ends(0, &["hook", "renew", "shop", "--now"])
-        .await?;
-    post(&url("track"), &basic, &added)
-        .await?
-        .with_status(401)?;
+    commands.ends(0, &["hook", "renew", "shop", "--now"]).await?;
+    post(&url("track"), &basic, &added).await?.with_status(401)?;
     Ok(())
 }
 
@@ -106,12 +89,7 @@ async fn a_browser_key_cannot_change_consent_or_pose_as_another_application() ->
     let (client, commands) = (server.client()?, server.commands());
     commands.ends(0, &IDENTITY).await?;
     let site = "https://shop.example";
-    commands
-        .ends(
-            0,
-            &["workspace", "update", "default", "--allow-origin", site],
-        )
-        .await?;
+    commands.ends(0, &["workspace", "update", "default", "--allow-origin", site]).await?;
     let secret = put_hook(&commands, "app --segment server").await?;
     let public = put_hook(&commands, "web --segment browser --trait plan").await?;
     let base = format!("http://{}", server.http_address());
@@ -123,9 +101,7 @@ async fn a_browser_key_cannot_change_consent_or_pose_as_another_application() ->
         identify("ann", "a", json!({ "email": "ann@example.org" })),
         { "type": "identify", "anonymousId": "b", "traits": { "email": "bob@example.org", "unsubscribed": true } },
     ]);
-    post(&url, &[], &batch(&secret, people))
-        .await?
-        .with_status(200)?;
+    post(&url, &[], &batch(&secret, people)).await?.with_status(200)?;
     let traits = json!({
         "plan": "gold", "email": "x@example.org", "Unsubscribed": true, "unsubscribed": true, "phone": "+3120555",
         "billing_email": "x@example.org",
@@ -140,17 +116,11 @@ async fn a_browser_key_cannot_change_consent_or_pose_as_another_application() ->
     );
     let from_site = [("origin", site), ("sec-fetch-site", "cross-site")];
     let answer = post(&url, &from_site, &calls).await?.with_status(200)?;
-    says(
-        &answer.head,
-        "access-control-allow-origin: https://shop.example",
-    )?;
+    says(&answer.head, "access-control-allow-origin: https://shop.example")?;
     ensure!(answer.json() == json!({ "success": true }), "{answer:?}");
 
     let signals = described(&received(&client, "web").await?);
-    ensure!(
-        signals.len() == 3 && signals.iter().all(|s| s.starts_with("web.")),
-        "{signals:?}"
-    );
+    ensure!(signals.len() == 3 && signals.iter().all(|s| s.starts_with("web.")), "{signals:?}");
     let ann = commands.json(&["customer", "show", "user_id=ann"]).await?;
     let attributes = ann["attributes"].as_object().context("no attributes")?;
     ensure!(attributes.keys().eq(["email", "plan"]), "{ann}");
@@ -169,18 +139,11 @@ async fn a_browser_key_cannot_change_consent_or_pose_as_another_application() ->
     for response in [refused, preflight] {
         ensure!(!response.head.contains("allow-origin"), "{response:?}");
     }
-    post(&url, &from_site, &batch(&secret, json!([])))
-        .await?
-        .with_status(403)?;
-    post(&format!("{base}/hooks/{public}"), &[], &json!({}))
-        .await?
-        .with_status(404)?;
+    post(&url, &from_site, &batch(&secret, json!([]))).await?.with_status(403)?;
+    post(&format!("{base}/hooks/{public}"), &[], &json!({})).await?.with_status(404)?;
     for (words, message) in [
         ("web --segment server", "cannot become"),
-        (
-            "web --type email.unsubscribed --customer id=/id",
-            "cannot become",
-        ),
+        ("web --type email.unsubscribed --customer id=/id", "cannot become"),
         ("email --segment browser", "reserved"),
         ("other --segment browser --trait Email", "cannot set"),
         ("other --segment browser --user-id email", "cannot set"),
@@ -216,10 +179,7 @@ async fn rudderstacks_libraries_work_unchanged() -> Result<()> {
     let ann = Identifier::new("email", "ann@example.org");
     let ann = client.customer(&ann, Read::default()).await?;
     let has_opted_out = (ann.consent.as_ref()).is_some_and(|c| c.unsubscribed_at.is_some());
-    ensure!(
-        ann.attributes.contains_key("plan") && has_opted_out,
-        "{ann:?}"
-    );
+    ensure!(ann.attributes.contains_key("plan") && has_opted_out, "{ann:?}");
 
     // These are the requests of the browser library, and the route of Segment's Ruby and Java libraries.
     let site = "https://shop.example";
@@ -270,14 +230,10 @@ async fn segments_libraries_deliver_every_event_once_across_a_kill() -> Result<(
     let key = put_hook(&commands, "app --segment server").await?;
     let host = format!("http://{}", cluster.node(0).http_address());
     let empty = json!({ "writeKey": key, "batch": [] });
-    until(
-        "the node knows the key",
-        Duration::from_secs(30),
-        async || {
-            let answer = post(&format!("{host}/v1/batch"), &[], &empty).await?;
-            Ok((answer.status == 200).then_some(()))
-        },
-    )
+    until("the node knows the key", Duration::from_secs(30), async || {
+        let answer = post(&format!("{host}/v1/batch"), &[], &empty).await?;
+        Ok((answer.status == 200).then_some(()))
+    })
     .await?;
 
     let killed = cluster.node(0).scratch().join("killed");

@@ -50,9 +50,7 @@ async fn types_and_fields_are_listed_checked_by_lint_and_kept_through_restarts()
     let null = signal("shop.cart.updated", &customer("ann"), "2");
     send(&client, null.data(&json!({ "Due date": null }))?).await?;
 
-    let typos = CART
-        .replace("country", "contry")
-        .replace("updated", "updatd");
+    let typos = CART.replace("country", "contry").replace("updated", "updatd");
     let found = warnings(&client, &typos).await?;
     says(&found, "did you mean `customer.country`?")?;
     says(&found, "did you mean `shop.cart.updated`?")?;
@@ -142,21 +140,14 @@ async fn the_catalogue_is_bounded_and_says_when_it_is_incomplete() -> Result<()>
     let junk = (0..1_100).map(|n| signal(&format!("junk.{n}"), &customer(&n.to_string()), "1"));
     futures::future::try_join_all(junk.map(|signal| send(&client, signal))).await?;
     let wide: serde_json::Map<_, _> = (0..1_000).map(|n| (format!("f{n}"), json!(n))).collect();
-    send(
-        &client,
-        signal("wide.one", &customer("a"), "1").data(&wide)?,
-    )
-    .await?;
+    send(&client, signal("wide.one", &customer("a"), "1").data(&wide)?).await?;
 
     let listed = client.signal_types(None).await?;
     ensure!(listed.types.len() == 1_000 && listed.incomplete);
     let wide = listed.types.last().context("no types")?;
     ensure!(wide.r#type == "wide.one" && wide.data.len() == 200 && wide.incomplete);
     ensure!(warnings(&client, CART).await? == "[]");
-    let request = wire::ListRecentSignalsRequest {
-        cursor: start,
-        ..Default::default()
-    };
+    let request = wire::ListRecentSignalsRequest { cursor: start, ..Default::default() };
     let feed = client.recent_signals(request).await?;
     ensure!(feed.skipped && feed.signals.len() == 100 && feed.signals[99].shortened);
     Ok(())

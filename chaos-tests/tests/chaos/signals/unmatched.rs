@@ -29,12 +29,7 @@ async fn a_skipped_signal_is_recorded_for_every_execution() -> Result<()> {
     ] {
         let receipt = send(&client, signal(kind, &ann, id)).await?;
         assert_eq!(
-            Vec::from_iter(
-                receipt
-                    .parts
-                    .iter()
-                    .filter_map(|p| Some(p.fate.as_ref()?.word()))
-            ),
+            Vec::from_iter(receipt.parts.iter().filter_map(|p| Some(p.fate.as_ref()?.word()))),
             expected
         );
     }
@@ -49,17 +44,11 @@ async fn a_skipped_signal_is_recorded_for_every_execution() -> Result<()> {
         assert_eq!(found.events, events, "{name}");
         ids.push(found.id);
     }
-    let request = ListUnmatchedRequest {
-        r#type: "web.viewed".into(),
-        ..Default::default()
-    };
+    let request = ListUnmatchedRequest { r#type: "web.viewed".into(), ..Default::default() };
     let mut grpc = SignalsClient::connect(server.url()).await?;
     let mut rows = grpc.list_unmatched(request).await?.into_inner().signals;
     rows.sort_by_key(|row| row.journey.clone());
-    assert_eq!(
-        Vec::from_iter(rows.iter().map(|row| row.execution.clone())),
-        ids
-    );
+    assert_eq!(Vec::from_iter(rows.iter().map(|row| row.execution.clone())), ids);
     for row in rows {
         let sent = row.signal.expect("the signal is found in history");
         assert_eq!((row.signal_id, row.source), (sent.id, sent.source));

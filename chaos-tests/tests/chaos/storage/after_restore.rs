@@ -35,10 +35,7 @@ stages:
 "#;
 
 fn setup() -> Setup {
-    Setup {
-        shards: 2,
-        ..Setup::default()
-    }
+    Setup { shards: 2, ..Setup::default() }
 }
 
 fn location(server: &Server) -> String {
@@ -53,11 +50,7 @@ async fn restore(place: &str, setup: Setup) -> Result<Shop> {
     let relay = MailRelay::listen(0).await?;
     let (server, _) = restored(place, with_relay(setup, &relay.url())).await?;
     let client = server.client()?;
-    Ok(Shop {
-        server,
-        relay,
-        client,
-    })
+    Ok(Shop { server, relay, client })
 }
 
 async fn until_notice(server: &Server, kind: &str, is_shown: bool) -> Result<()> {
@@ -85,10 +78,7 @@ async fn resent_signals_come_before_overdue_timers() -> Result<()> {
     let mut new = restore(&place, setup().with_faults()).await?;
     new.server.faults()?.skip(DAY / 12)?;
     says(&run(&new.server, 1, "cluster release").await?, "suspended")?;
-    says(
-        &run(&new.server, 0, "cluster begin-restored --hold").await?,
-        "cluster release",
-    )?;
+    says(&run(&new.server, 0, "cluster begin-restored --hold").await?, "cluster release")?;
     new.server.crash().await?;
     new.client = new.server.client()?;
     new.start("cart.filled", "newcomer").await?;
@@ -100,22 +90,11 @@ async fn resent_signals_come_before_overdue_timers() -> Result<()> {
         let time = jiff::Timestamp::from_microsecond(
             new.server.faults()?.now()? - minutes_ago * 60_000_000,
         )?;
-        run(
-            &new.server,
-            0,
-            &format!("signal send {kind} --customer id=late --time {time}"),
-        )
-        .await?;
+        run(&new.server, 0, &format!("signal send {kind} --customer id=late --time {time}"))
+            .await?;
     }
-    for (who, stage) in [
-        ("buyer", "bought"),
-        ("idler", "filled"),
-        ("newcomer", "filled"),
-    ] {
-        ensure!(
-            execution(&new.client, &customer(who), "cart").await?.stage == stage,
-            "{who}"
-        );
+    for (who, stage) in [("buyer", "bought"), ("idler", "filled"), ("newcomer", "filled")] {
+        ensure!(execution(&new.client, &customer(who), "cart").await?.stage == stage, "{who}");
     }
     ensure!(new.relay.got().is_empty());
 
@@ -125,23 +104,15 @@ async fn resent_signals_come_before_overdue_timers() -> Result<()> {
             && new.subjects("buyer@example.org") == ["Thanks"]
     })
     .await?;
-    until_execution(
-        &new.client,
-        &customer("decliner"),
-        "cart",
-        "has declined",
-        |e| e.stage == "declined" && e.owed.is_empty(),
-    )
+    until_execution(&new.client, &customer("decliner"), "cart", "has declined", |e| {
+        e.stage == "declined" && e.owed.is_empty()
+    })
     .await?;
     ensure!(new.subjects("decliner@example.org").is_empty());
     new.server.faults()?.skip(DAY / 12)?;
-    until_execution(
-        &new.client,
-        &customer("late"),
-        "cart",
-        "has declined",
-        |e| e.stage == "declined",
-    )
+    until_execution(&new.client, &customer("late"), "cart", "has declined", |e| {
+        e.stage == "declined"
+    })
     .await?;
     run(&new.server, 1, "cluster begin-restored --hold").await?;
     says(&run(&new.server, 0, "cluster release").await?, "not held")
@@ -173,11 +144,7 @@ async fn audiences_wait_for_resent_signals_and_timers_wait_for_audiences() -> Re
         ensure!(saved.audience.is_some(), "{saved:?}");
         publish(&lost.client, journey).await?;
     }
-    for (kind, who) in [
-        ("app.login", "active"),
-        ("app.trial", "active"),
-        ("app.login", "gone"),
-    ] {
+    for (kind, who) in [("app.login", "active"), ("app.trial", "active"), ("app.login", "gone")] {
         lost.start(kind, who).await?;
     }
     backup(&lost.server, &place).await?;
@@ -189,36 +156,21 @@ async fn audiences_wait_for_resent_signals_and_timers_wait_for_audiences() -> Re
     // Restart the server. Without the hold, the new owner would immediately announce both customers' audience changes.
     new.server.crash().await?;
     new.client = new.server.client()?;
-    new.tell("app.login", "active", json!({ "plan": "pro" }))
-        .await?;
-    ensure!(
-        execution(&new.client, &customer("gone"), "win_back")
-            .await
-            .is_err()
-    );
+    new.tell("app.login", "active", json!({ "plan": "pro" })).await?;
+    ensure!(execution(&new.client, &customer("gone"), "win_back").await.is_err());
     let released = run(&new.server, 0, "cluster release").await?;
     says(&released, "held for over 24 hours")?;
     // Restart right after `cluster release`. The new owner must still wait for the audience `paying` to settle.
     new.server.crash().await?;
     new.client = new.server.client()?;
-    eventually("the lapsed customer is mailed", || {
-        new.subjects("gone@example.org") == ["Missed"]
+    eventually("the lapsed customer is mailed", || new.subjects("gone@example.org") == ["Missed"])
+        .await?;
+    let trial = until_execution(&new.client, &customer("active"), "trial", "has ended", |e| {
+        e.stage != "open"
     })
     .await?;
-    let trial = until_execution(
-        &new.client,
-        &customer("active"),
-        "trial",
-        "has ended",
-        |e| e.stage != "open",
-    )
-    .await?;
     ensure!(trial.stage == "paid");
-    ensure!(
-        execution(&new.client, &customer("active"), "win_back")
-            .await
-            .is_err()
-    );
+    ensure!(execution(&new.client, &customer("active"), "win_back").await.is_err());
     Ok(())
 }
 
@@ -227,29 +179,17 @@ async fn pauses_and_broadcasts_are_carried_forward_but_not_from_a_rehearsal() ->
     let mut lost = Shop::open(setup()).await?;
     let place = location(&lost.server);
     publish(&lost.client, CART).await?;
+    lost.client.put_template("news", "Subject: News\n\nHello.\n", None, "ann").await?;
     lost.client
-        .put_template("news", "Subject: News\n\nHello.\n", None, "ann")
+        .put_audience("audience: pro\nwhen: customer.plan == \"pro\"\n", None, "ann")
         .await?;
-    lost.client
-        .put_audience(
-            "audience: pro\nwhen: customer.plan == \"pro\"\n",
-            None,
-            "ann",
-        )
-        .await?;
-    lost.tell(
-        "crm.updated",
-        "ann",
-        json!({ "email": "ann@example.org", "plan": "pro" }),
-    )
-    .await?;
+    lost.tell("crm.updated", "ann", json!({ "email": "ann@example.org", "plan": "pro" })).await?;
     backup(&lost.server, &place).await?;
     let send =
         |name: &str| format!("broadcast send {name} --audience pro --template news --at-most 5");
 
-    let same_location = setup()
-        .env("SOJOURN_BACKUP__TO", &place)
-        .env("SOJOURN_BACKUP__EVERY_SECONDS", "0");
+    let same_location =
+        setup().env("SOJOURN_BACKUP__TO", &place).env("SOJOURN_BACKUP__EVERY_SECONDS", "0");
     let drill = restore(&place, same_location).await?;
     run(&drill.server, 0, "cluster begin-restored").await?;
     run(&lost.server, 0, &send("may --wait")).await?;
@@ -276,14 +216,8 @@ async fn pauses_and_broadcasts_are_carried_forward_but_not_from_a_rehearsal() ->
         says(&screen, line)?;
     }
     run(&new.server, 0, "cluster release").await?;
-    says(
-        &run(&new.server, 0, "sending status").await?,
-        "reason: incident",
-    )?;
-    says(
-        &run(&new.server, 0, "sending resume --cluster").await?,
-        "not paused",
-    )?;
+    says(&run(&new.server, 0, "sending status").await?, "reason: incident")?;
+    says(&run(&new.server, 0, "sending resume --cluster").await?, "not paused")?;
     run(&new.server, 0, &send("may --wait")).await?;
     ensure!(new.client.broadcast("june").await?.state() == BroadcastState::Paused);
     ensure!(new.relay.got().is_empty());
@@ -314,12 +248,7 @@ async fn changed_hooks_and_endpoints_wait_for_a_decision_under_a_hold() -> Resul
 
     run(&lost, 0, &format!("{HOOK} --signed")).await?;
     run(&lost, 0, "customer downloads restrict").await?;
-    run(
-        &lost,
-        0,
-        &format!("endpoint put crm --url {}new", crm.url()),
-    )
-    .await?;
+    run(&lost, 0, &format!("endpoint put crm --url {}new", crm.url())).await?;
     logged(&lost).await?;
     lost.kill()?;
 
@@ -380,36 +309,22 @@ async fn revoked_access_stays_revoked() -> Result<()> {
 
     let (new, summary) = restored(&place, setup()).await?;
     let (cli, root) = (new.commands(), lost.root.as_str());
-    says(
-        &summary["lost"].to_string(),
-        "new tokens, which you must replace: 1",
-    )?;
+    says(&summary["lost"].to_string(), "new tokens, which you must replace: 1")?;
     for token in [&leaked, &later] {
         says(&ends(&cli, token, 1, &["whoami"]).await?, "revoked")?;
     }
     let people = ends(&cli, root, 0, &["user", "list"]).await?;
-    ensure!(
-        people.contains("stays@") && !people.contains("leaves@"),
-        "{people}"
-    );
+    ensure!(people.contains("stays@") && !people.contains("leaves@"), "{people}");
     Ok(())
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_lost_clusters_backups_are_reported_until_they_are_deleted() -> Result<()> {
     let mut lost = Shop::open(setup()).await?;
-    let (place, id) = (
-        location(&lost.server),
-        lost.client.cluster_status().await?.cluster,
-    );
+    let (place, id) = (location(&lost.server), lost.client.cluster_status().await?.cluster);
     publish(&lost.client, CART).await?;
     lost.start("cart.filled", "ann").await?;
-    run(
-        &lost.server,
-        0,
-        &format!("backup now --to {place} --keep-days 1"),
-    )
-    .await?;
+    run(&lost.server, 0, &format!("backup now --to {place} --keep-days 1")).await?;
     logged(&lost.server).await?;
     lost.server.kill()?;
     let delete = format!("backup delete --from {place} --cluster {id}");
@@ -417,19 +332,10 @@ async fn a_lost_clusters_backups_are_reported_until_they_are_deleted() -> Result
     // The new cluster has no backup location in its configuration.
     let new = restore(&place, setup().with_faults()).await?;
     run(&new.server, 0, "cluster begin-restored").await?;
-    says(
-        &run(&new.server, 0, &format!("{delete} --yes")).await?,
-        "add --all",
-    )?;
-    let receipt = new
-        .server
-        .commands()
-        .json(&words("customer erase id=ann --reason ticket-1 --yes"))
-        .await?;
-    let show = format!(
-        "customer erasure {}",
-        receipt["id"].as_str().context("an ID")?
-    );
+    says(&run(&new.server, 0, &format!("{delete} --yes")).await?, "add --all")?;
+    let receipt =
+        new.server.commands().json(&words("customer erase id=ann --reason ticket-1 --yes")).await?;
+    let show = format!("customer erasure {}", receipt["id"].as_str().context("an ID")?);
     new.server.faults()?.skip(DAY * 2)?;
     until_notice(&new.server, "expired_backups", true).await?;
     // Expired backups must be exported as a notice, not a problem, or the alert rules of 0.3.0 would report a degraded cluster.
@@ -440,25 +346,17 @@ async fn a_lost_clusters_backups_are_reported_until_they_are_deleted() -> Result
     backup(&new.server, &place).await?;
 
     // Only the server's clock was moved. By the CLI's clock, no backup has expired.
-    says(
-        &run(&new.server, 1, &format!("{delete} --all")).await?,
-        "nothing was deleted",
-    )?;
+    says(&run(&new.server, 1, &format!("{delete} --all")).await?, "nothing was deleted")?;
     run(&new.server, 0, &format!("{delete} --all --yes")).await?;
     until_notice(&new.server, "expired_backups", false).await?;
     ensure!(!run(&new.server, 0, &show).await?.contains(&id));
-    ensure!(
-        !run(&new.server, 0, &format!("backup list --from {place}"))
-            .await?
-            .contains(&id)
-    );
+    ensure!(!run(&new.server, 0, &format!("backup list --from {place}")).await?.contains(&id));
     run(&new.server, 0, &format!("backup check --from {place}")).await?;
     let logs = std::fs::read_dir(Path::new(&place).join("consent"))?;
-    ensure!(logs.flatten().any(|file| {
-        file.file_name()
-            .to_string_lossy()
-            .starts_with(&format!("{id}.{id}"))
-    }));
+    ensure!(
+        logs.flatten()
+            .any(|file| { file.file_name().to_string_lossy().starts_with(&format!("{id}.{id}")) })
+    );
     ensure!(Path::new(&place).join("erasures").exists());
     Ok(())
 }

@@ -19,11 +19,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 fn place(server: &Server) -> String {
-    server
-        .scratch()
-        .join("our backups #1")
-        .display()
-        .to_string()
+    server.scratch().join("our backups #1").display().to_string()
 }
 
 async fn backup(cli: &Cli, place: &str) -> Result<Value> {
@@ -43,13 +39,7 @@ fn manifest(place: &str, id: &str) -> Result<(PathBuf, Value)> {
 async fn ticks(server: &Server, name: &str, count: usize) -> Result<Vec<sojourn_client::Receipt>> {
     let (client, mut receipts) = (server.client()?, Vec::new());
     for number in 0..count {
-        receipts.push(
-            send(
-                &client,
-                signal("l.tick", &customer(&number.to_string()), name),
-            )
-            .await?,
-        );
+        receipts.push(send(&client, signal("l.tick", &customer(&number.to_string()), name)).await?);
     }
     Ok(receipts)
 }
@@ -79,24 +69,18 @@ async fn a_backup_under_load_and_a_surviving_folder_become_new_clusters() -> Res
     let client = new.client()?;
     acknowledged_is_never_lost(&client, &before).await?;
     receipts_tell_the_truth(&client, &before).await?;
-    new.commands()
-        .ends(0, &["cluster", "begin-restored"])
-        .await?;
+    new.commands().ends(0, &["cluster", "begin-restored"]).await?;
     new.kill()?;
     // Rebuild from history, to check that it was restored completely too.
     std::fs::remove_dir_all(new.data().join("checkpoints"))?;
     new.again().await?;
-    let _second = Server::start(Setup {
-        join: vec![new.addresses().peer.to_string()],
-        ..Setup::default()
-    })
-    .await?;
+    let _second =
+        Server::start(Setup { join: vec![new.addresses().peer.to_string()], ..Setup::default() })
+            .await?;
     until("two replicas", WHOLE, async || {
-        Ok(
-            sojourn_chaos_tests::whole::missing(&client.cluster_status().await?, 2)
-                .is_none()
-                .then_some(()),
-        )
+        Ok(sojourn_chaos_tests::whole::missing(&client.cluster_status().await?, 2)
+            .is_none()
+            .then_some(()))
     })
     .await?;
     // Resend the same signal IDs, which must be recognised as duplicates.
@@ -112,11 +96,8 @@ async fn a_backup_under_load_and_a_surviving_folder_become_new_clusters() -> Res
     ensure!(client.cluster_verify(&[]).await?.equal);
 
     // With only two nodes left, every commit needed both. Either data directory therefore has every acknowledged signal.
-    let (survivor, summary) = restored(
-        &cluster.node(2).data().display().to_string(),
-        Setup::default(),
-    )
-    .await?;
+    let (survivor, summary) =
+        restored(&cluster.node(2).data().display().to_string(), Setup::default()).await?;
     says(&summary["lacks"].to_string(), "had not received")?;
     all_there_once(&survivor.client()?, "kept", &books).await
 }
@@ -134,12 +115,7 @@ stages:
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_restored_cluster_is_suspended_and_then_resends_signals_between_shards() -> Result<()> {
-    let old = Server::start(Setup {
-        shards: 2,
-        faults: true,
-        ..Setup::default()
-    })
-    .await?;
+    let old = Server::start(Setup { shards: 2, faults: true, ..Setup::default() }).await?;
     let (client, place, ann) = (old.client()?, place(&old), customer("ann"));
     publish(&client, JOURNEY).await?;
     publish(&client, INVITE).await?;
@@ -161,11 +137,8 @@ async fn a_restored_cluster_is_suspended_and_then_resends_signals_between_shards
         friend.push('o');
     }
     let early = backup(&old.commands(), &place).await?;
-    send(
-        &client,
-        signal("web.invited", &ann, "1").data(&serde_json::json!({ "friend": friend }))?,
-    )
-    .await?;
+    send(&client, signal("web.invited", &ann, "1").data(&serde_json::json!({ "friend": friend }))?)
+        .await?;
     until_execution(&client, &ann, "invite", "has sent", |e| e.owed.is_empty()).await?;
     send(&client, signal("web.seen", &ann, "2")).await?;
     let mut late = backup(&old.commands(), &place).await?;
@@ -182,33 +155,19 @@ async fn a_restored_cluster_is_suspended_and_then_resends_signals_between_shards
     let client = new.client()?;
     // This also waits until the shards have an owner.
     has_hashes_of(&new, &late).await?;
-    let refused = client
-        .with_deadline(Duration::from_secs(4))
-        .send(signal("l.tick", &ann, "3"))
-        .await;
+    let refused =
+        client.with_deadline(Duration::from_secs(4)).send(signal("l.tick", &ann, "3")).await;
     says(&format!("{refused:?}"), "begin-restored")?;
-    says(
-        &new.commands().ends(1, &["cluster", "status"]).await?,
-        "suspended",
-    )?;
+    says(&new.commands().ends(1, &["cluster", "status"]).await?, "suspended")?;
     // The timer is overdue, but a suspended cluster must not fire it or change any state.
     has_hashes_of(&new, &late).await?;
-    ensure!(
-        execution(&client, &customer(&friend), "load")
-            .await
-            .is_err()
-    );
+    ensure!(execution(&client, &customer(&friend), "load").await.is_err());
     ensure!(client.cluster_begin_restored("story").await?.repeated == 1);
     ensure!(revisions.len() == 2 && client.template_history("hi.de").await? == revisions);
     ensure!(client.template("hi.de").await?.is_some_and(|t| !t.outdated));
     ensure!(execution(&client, &customer(&friend), "load").await?.stage == "here");
     until_execution(&client, &ann, "invite", "is over", |e| e.stage == "over").await?;
-    says(
-        &old.commands()
-            .ends(1, &["cluster", "begin-restored"])
-            .await?,
-        "was not restored",
-    )
+    says(&old.commands().ends(1, &["cluster", "begin-restored"]).await?, "was not restored")
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -220,21 +179,11 @@ async fn a_damaged_backup_is_reported_and_not_restored() -> Result<()> {
     ticks(&server, "a", 12).await?;
     let second = backup(&cli, &place).await?;
     says(
-        &cli.ends(0, &["backup", "check", "--restore", "--from", &place])
-            .await?,
+        &cli.ends(0, &["backup", "check", "--restore", "--from", &place]).await?,
         "verified the hashes",
     )?;
     says(
-        &cli.ends(
-            2,
-            &[
-                "restore",
-                &place,
-                "--data",
-                &server.data().display().to_string(),
-            ],
-        )
-        .await?,
+        &cli.ends(2, &["restore", &place, "--data", &server.data().display().to_string()]).await?,
         "not empty",
     )?;
     let target = server.scratch().join("new").display().to_string();
@@ -244,34 +193,19 @@ async fn a_damaged_backup_is_reported_and_not_restored() -> Result<()> {
     let refusal = cli.ends(5, &["restore", &place, "--data", &target]).await?;
     says(&refusal, "shard 3 of backup")?;
     says(&refusal, &format!("--at {}", id(&first)))?;
-    cli.ends(
-        0,
-        &["restore", &place, "--data", &target, "--at", id(&first)],
-    )
-    .await?;
-    let object = changed["shards"][1]["history"][0]["objects"][0]["name"]
-        .as_str()
-        .context("an object")?;
+    cli.ends(0, &["restore", &place, "--data", &target, "--at", id(&first)]).await?;
+    let object =
+        changed["shards"][1]["history"][0]["objects"][0]["name"].as_str().context("an object")?;
     std::fs::write(Path::new(&place).join(object), "cut")?;
-    says(
-        &cli.ends(5, &["backup", "check", "--from", &place]).await?,
-        object,
-    )?;
-    says(
-        &cli.ends(0, &["backup", "list", "--from", &place]).await?,
-        "missing or truncated",
-    )?;
+    says(&cli.ends(5, &["backup", "check", "--from", &place]).await?, object)?;
+    says(&cli.ends(0, &["backup", "list", "--from", &place]).await?, "missing or truncated")?;
     ensure!(backup(&cli, &place).await?["full"] == true);
     Ok(())
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn pruning_keeps_needed_files_and_a_rewound_cluster_gets_a_full_backup() -> Result<()> {
-    let mut server = Server::start(Setup {
-        shards: 1,
-        ..Setup::default()
-    })
-    .await?;
+    let mut server = Server::start(Setup { shards: 1, ..Setup::default() }).await?;
     let (cli, place) = (server.commands(), place(&server));
     publish(&server.client()?, JOURNEY).await?;
     server.kill()?;
@@ -286,16 +220,9 @@ async fn pruning_keeps_needed_files_and_a_rewound_cluster_gets_a_full_backup() -
     std::fs::rename(Path::new(&place).join(id(&first)), &old)?;
     std::fs::write(old.join("notes.txt"), "not ours")?;
     let second = backup(&cli, &place).await?;
-    ensure!(
-        second["deleted"][0] == OLD && second["full"] == false,
-        "{second}"
-    );
-    ensure!(
-        std::fs::read_dir(&old)?.count() == 2,
-        "its history and the notes stay"
-    );
-    cli.ends(0, &["backup", "check", "--restore", "--from", &place])
-        .await?;
+    ensure!(second["deleted"][0] == OLD && second["full"] == false, "{second}");
+    ensure!(std::fs::read_dir(&old)?.count() == 2, "its history and the notes stay");
+    cli.ends(0, &["backup", "check", "--restore", "--from", &place]).await?;
 
     // Roll the data directory back, so that new signals reuse log positions. The next backup must then be a full one.
     server.kill()?;
@@ -316,21 +243,11 @@ async fn backups_work_in_a_bucket() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
     publish(&server.client()?, JOURNEY).await?;
     ticks(&server, "a", 12).await?;
-    let (buckets, address) = (
-        server.scratch().join("buckets"),
-        sojourn_chaos_tests::process::Addresses::fixed()?.http,
-    );
+    let (buckets, address) =
+        (server.scratch().join("buckets"), sojourn_chaos_tests::process::Addresses::fixed()?.http);
     std::fs::create_dir_all(buckets.join("ours"))?;
     let _store = tokio::process::Command::new(rclone)
-        .args([
-            "serve",
-            "s3",
-            "-q",
-            "--auth-key",
-            "ann,right",
-            "--addr",
-            &address.to_string(),
-        ])
+        .args(["serve", "s3", "-q", "--auth-key", "ann,right", "--addr", &address.to_string()])
         .arg(buckets)
         .kill_on_drop(true)
         .spawn()?;
@@ -340,9 +257,7 @@ async fn backups_work_in_a_bucket() -> Result<()> {
     .await?;
     let run = async |secret: &str, args: &[&str]| {
         let mut command = server.cli(args)?;
-        command
-            .args(["--json", "--to", "s3://ours/a b/c"])
-            .env_clear();
+        command.args(["--json", "--to", "s3://ours/a b/c"]).env_clear();
         command.envs([
             ("AWS_ACCESS_KEY_ID", "ann"),
             ("AWS_SECRET_ACCESS_KEY", secret),
@@ -372,10 +287,9 @@ async fn scheduled_backups_run_and_their_failures_are_reported() -> Result<()> {
     )
     .await?;
     let client = server.client()?;
-    let problem = until("it fails", WHOLE, async || {
-        Ok(client.cluster_status().await?.problems.pop())
-    })
-    .await?;
+    let problem =
+        until("it fails", WHOLE, async || Ok(client.cluster_status().await?.problems.pop()))
+            .await?;
     says(&problem.text, "scheduled backup failed")?;
     std::fs::remove_file(&place)?;
     let made = until("one is made", WHOLE, async || {

@@ -68,9 +68,7 @@ async fn old_backups_are_deleted_from_a_store_without_bulk_deletion() -> Result<
     let objects = Objects::default();
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await?;
     let endpoint = format!("http://{}", listener.local_addr()?);
-    let store = axum::Router::new()
-        .fallback(serve)
-        .with_state(objects.clone());
+    let store = axum::Router::new().fallback(serve).with_state(objects.clone());
     tokio::spawn(async { axum::serve(listener, store).await });
 
     let server = Server::start(Setup::default()).await?;
@@ -87,15 +85,13 @@ async fn old_backups_are_deleted_from_a_store_without_bulk_deletion() -> Result<
     let first = backup().await?;
     let id = first["id"].as_str().context("an id")?;
     // Make the first backup look years old.
-    let aged = std::mem::take(&mut *objects.lock())
-        .into_iter()
-        .map(|(key, object)| {
-            let object = match key.ends_with("manifest.json") {
-                true => String::from_utf8_lossy(&object).replace(id, OLD).into(),
-                false => object,
-            };
-            (key.replace(id, OLD), object)
-        });
+    let aged = std::mem::take(&mut *objects.lock()).into_iter().map(|(key, object)| {
+        let object = match key.ends_with("manifest.json") {
+            true => String::from_utf8_lossy(&object).replace(id, OLD).into(),
+            false => object,
+        };
+        (key.replace(id, OLD), object)
+    });
     objects.lock().extend(aged);
 
     let second = backup().await?;

@@ -30,21 +30,14 @@ type Used = Arc<Mutex<BTreeSet<String>>>;
 /// Middleware that adds mocks of the container agent and the metadata service to the bucket's server.
 async fn platform(State(used): State<Used>, request: Request, bucket: Next) -> Response {
     let authorization = request.headers().get("authorization");
-    let authorization = authorization
-        .and_then(|v| v.to_str().ok())
-        .unwrap_or_default()
-        .to_owned();
+    let authorization = authorization.and_then(|v| v.to_str().ok()).unwrap_or_default().to_owned();
     let path = request.uri().path().to_owned();
     if path.starts_with("/ours") {
         let key = authorization.split(['=', '/']).nth(1).unwrap_or_default();
         used.lock().insert(key.to_owned());
         return bucket.run(request).await;
     }
-    let source = if path == "/agent" {
-        "container"
-    } else {
-        "instance"
-    };
+    let source = if path == "/agent" { "container" } else { "instance" };
     used.lock().insert(source.to_owned());
     let credentials = json!({
         "AccessKeyId": source, "SecretAccessKey": "secret", "Token": "session", "Expiration": "2099-01-01T00:00:00Z",
@@ -69,19 +62,14 @@ async fn only_the_configured_source_of_credentials_is_used() -> Result<()> {
     let (objects, used) = (Objects::default(), Used::default());
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await?;
     let mock = format!("http://{}", listener.local_addr()?);
-    let routes = axum::Router::new()
-        .fallback(serve)
-        .with_state(objects.clone());
+    let routes = axum::Router::new().fallback(serve).with_state(objects.clone());
     let routes = routes.layer(from_fn_with_state(used.clone(), platform));
     tokio::spawn(async { axum::serve(listener, routes).await });
 
     let authority = Authority::new("platform")?;
     let issued = authority.issue("127.0.0.1")?;
     let mut token_service = tokio::process::Command::new(python)
-        .arg(concat!(
-            env!("CARGO_MANIFEST_DIR"),
-            "/python/token_service.py"
-        ))
+        .arg(concat!(env!("CARGO_MANIFEST_DIR"), "/python/token_service.py"))
         .args([&issued.cert, &issued.key])
         .stdout(Stdio::piped())
         .kill_on_drop(true)
@@ -95,10 +83,7 @@ async fn only_the_configured_source_of_credentials_is_used() -> Result<()> {
         ("AWS_ENDPOINT_URL", mock.clone()),
         ("AWS_METADATA_ENDPOINT", mock.clone()),
         ("AWS_ENDPOINT_URL_STS", format!("https://127.0.0.1:{port}")),
-        (
-            "AWS_CONTAINER_CREDENTIALS_FULL_URI",
-            format!("{mock}/agent"),
-        ),
+        ("AWS_CONTAINER_CREDENTIALS_FULL_URI", format!("{mock}/agent")),
         ("AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE", text(&token)),
         ("AWS_WEB_IDENTITY_TOKEN_FILE", text(&token)),
         ("AWS_ROLE_ARN", "backups".to_owned()),
@@ -108,30 +93,16 @@ async fn only_the_configured_source_of_credentials_is_used() -> Result<()> {
     ];
     let sojourn = |line: &str| -> Result<Command> {
         let mut command = Command::new(binary::sojourn()?);
-        command
-            .args(line.split_whitespace())
-            .current_dir(scratch.path());
+        command.args(line.split_whitespace()).current_dir(scratch.path());
         command.env_clear().envs(environment.clone());
         Ok(command)
     };
     let take_used = || Vec::from_iter(std::mem::take(&mut *used.lock()));
 
     for (flag, source, needs) in [
-        (
-            "",
-            "keys",
-            &["AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"][..],
-        ),
-        (
-            "--credentials web_identity",
-            "web_identity",
-            &["AWS_ROLE_ARN"][..],
-        ),
-        (
-            "--credentials container",
-            "container",
-            &["AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE"][..],
-        ),
+        ("", "keys", &["AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"][..]),
+        ("--credentials web_identity", "web_identity", &["AWS_ROLE_ARN"][..]),
+        ("--credentials container", "container", &["AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE"][..]),
         ("--credentials instance", "instance", &[][..]),
     ] {
         let list = format!("backup list --from s3://ours {flag}");
@@ -143,10 +114,7 @@ async fn only_the_configured_source_of_credentials_is_used() -> Result<()> {
                 incomplete.env_remove(variable);
             }
             says(&exits(2, incomplete).await?, first)?;
-            ensure!(
-                take_used().is_empty(),
-                "{source} fell back to another source"
-            );
+            ensure!(take_used().is_empty(), "{source} fell back to another source");
         }
     }
 
@@ -159,21 +127,13 @@ async fn only_the_configured_source_of_credentials_is_used() -> Result<()> {
         .stderr(Stdio::null())
         .kill_on_drop(true)
         .spawn()?;
-    until(
-        "a scheduled backup and its consent log",
-        WHOLE,
-        async || {
-            let has = |part: &str| objects.lock().keys().any(|key| key.contains(part));
-            Ok((has("manifest.json") && has("consent/")).then_some(()))
-        },
-    )
+    until("a scheduled backup and its consent log", WHOLE, async || {
+        let has = |part: &str| objects.lock().keys().any(|key| key.contains(part));
+        Ok((has("manifest.json") && has("consent/")).then_some(()))
+    })
     .await?;
     node.kill().await?;
-    exits(
-        0,
-        sojourn("restore s3://ours --data restored --credentials container")?,
-    )
-    .await?;
+    exits(0, sojourn("restore s3://ours --data restored --credentials container")?).await?;
     assert_eq!(take_used(), ["container"]);
     Ok(())
 }

@@ -46,17 +46,12 @@ impl Trial {
         publish(&client, JOURNEY).await?;
         let load = load(client, LOAD);
         more(&load, 10).await?;
-        Ok(Trial {
-            cluster,
-            load,
-            erasures: 0,
-        })
+        Ok(Trial { cluster, load, erasures: 0 })
     }
 
     async fn place_of(&self, role: Role) -> Result<usize> {
-        let owner = until("the shard has an owner", WHOLE, async || {
-            Ok(self.cluster.owners().await?[0])
-        });
+        let owner =
+            until("the shard has an owner", WHOLE, async || Ok(self.cluster.owners().await?[0]));
         let owner = owner.await?;
         Ok(match role {
             Role::Owner => owner,
@@ -68,17 +63,12 @@ impl Trial {
     async fn compact(&mut self) -> Result<()> {
         self.erasures += 1;
         let name = format!("erased-{}", self.erasures);
-        send(
-            &self.cluster.client()?,
-            signal("l.tick", &customer(&name), &name),
-        )
-        .await?;
+        send(&self.cluster.client()?, signal("l.tick", &customer(&name), &name)).await?;
 
         let cli = self.cluster.commands();
         let receipt = erase(&cli, &format!("id={name}")).await?;
         let wait = WHOLE.as_secs().to_string();
-        cli.ends(0, &["customer", "erasure", &receipt, "--wait", &wait])
-            .await?;
+        cli.ends(0, &["customer", "erasure", &receipt, "--wait", &wait]).await?;
         Ok(())
     }
 
@@ -97,11 +87,7 @@ impl Trial {
 
     fn kill_and_damage(&mut self, place: usize, kind: FileKind, damage: Damage) -> Result<()> {
         self.cluster.kill(place)?;
-        damage.apply(
-            kind,
-            &self.cluster.node(place).data(),
-            &self.older_copy(place),
-        )
+        damage.apply(kind, &self.cluster.node(place).data(), &self.older_copy(place))
     }
 
     /// Starts a damaged node, follows its advice if it gives any, and waits for equal replicas.
@@ -110,10 +96,7 @@ impl Trial {
             Some(command) => {
                 let output = Command::new("sh").args(["-c", &command]).output().await?;
                 ensure!(output.status.success(), "{command}: {output:?}");
-                says(
-                    &String::from_utf8(output.stdout)?,
-                    "they hold a healthy copy",
-                )?;
+                says(&String::from_utf8(output.stdout)?, "they hold a healthy copy")?;
                 self.cluster.again(place).await?;
                 Recovery::ByRepair
             }
@@ -133,16 +116,10 @@ impl Trial {
 
         if let Some(status) = self.cluster.serves_or_ended(place).await? {
             let node = self.cluster.node(place);
-            ensure!(
-                status.code() == Some(5),
-                "it ended with {status}:\n{}",
-                node.stderr()
-            );
+            ensure!(status.code() == Some(5), "it ended with {status}:\n{}", node.stderr());
             let command = until("it names a command", WHOLE / 10, async || {
                 let output = std::fs::read_to_string(node.stderr_file())?;
-                let help = output[since..]
-                    .lines()
-                    .find(|line| line.starts_with("help: "));
+                let help = output[since..].lines().find(|line| line.starts_with("help: "));
                 Ok(help.and_then(|help| Some(help.split_once("run: ")?.1.to_owned())))
             });
             return Ok(Some(command.await.with_context(|| node.stderr())?));
@@ -155,10 +132,7 @@ impl Trial {
         }
         let node = self.cluster.node(place);
         let status = node.run(["cluster", "status"]).await?;
-        says(
-            &String::from_utf8(status.stdout)?,
-            "`sojourn repair --apply`",
-        )?;
+        says(&String::from_utf8(status.stdout)?, "`sojourn repair --apply`")?;
         let program = node.command()?.get_program().display().to_string();
         let command = format!("{program} repair --apply --data {}", node.data().display());
         self.cluster.stop(place).await?;
@@ -168,8 +142,7 @@ impl Trial {
     async fn repair(&self, place: usize, flags: &[&str]) -> Result<Output> {
         let node = self.cluster.node(place);
         let data = node.data().display().to_string();
-        node.run(["repair", "--data", &data].iter().chain(flags))
-            .await
+        node.run(["repair", "--data", &data].iter().chain(flags)).await
     }
 
     async fn check_nothing_is_lost(self) -> Result<()> {
@@ -208,10 +181,7 @@ async fn torn_logs_on_every_node_are_recovered_unaided_while_one_stays_down() ->
     }
     for place in 0..2 {
         trial.cluster.there(place).await?;
-        says(
-            &trial.cluster.node(place).stderr(),
-            "truncated a torn record",
-        )?;
+        says(&trial.cluster.node(place).stderr(), "truncated a torn record")?;
     }
     more(&trial.load, 10).await?;
 
@@ -249,11 +219,7 @@ async fn a_first_node_whose_log_predates_its_peers_does_not_lead_alone() -> Resu
     let cluster = Cluster::grow(first, 3, Setup::default()).await?;
     publish(&cluster.client()?, JOURNEY).await?;
     let load = load(cluster.client()?, LOAD);
-    let mut trial = Trial {
-        cluster,
-        load,
-        erasures: 0,
-    };
+    let mut trial = Trial { cluster, load, erasures: 0 };
     more(&trial.load, 20).await?;
 
     trial.kill_and_damage(0, FileKind::Log, Damage::OlderCopy)?;
@@ -281,11 +247,7 @@ async fn repair_changes_nothing_while_the_peers_have_no_majority() -> Result<()>
     let advice = String::from_utf8(refused.stdout)?;
     says(&advice, "no healthy copy")?;
     says(&advice, "sojourn restore")?;
-    let difference = Command::new("diff")
-        .arg("-r")
-        .args([&data, &before])
-        .output()
-        .await?;
+    let difference = Command::new("diff").arg("-r").args([&data, &before]).output().await?;
     ensure!(difference.status.success(), "{difference:?}");
 
     trial.cluster.again(1).await?;
@@ -304,12 +266,7 @@ async fn survives_all_damage_to(kind: FileKind) -> Result<()> {
     let mut trial = Trial::start(Setup::default().many_checkpoints()).await?;
     let needs_compaction = matches!(kind, FileKind::RewrittenLog | FileKind::HistoryTables);
 
-    for damage in [
-        Damage::Flip,
-        Damage::Truncate,
-        Damage::Delete,
-        Damage::OlderCopy,
-    ] {
+    for damage in [Damage::Flip, Damage::Truncate, Damage::Delete, Damage::OlderCopy] {
         for role in [Role::Owner, Role::Follower] {
             for place in 0..3 {
                 trial.copy_data(place)?;
@@ -322,9 +279,7 @@ async fn survives_all_damage_to(kind: FileKind) -> Result<()> {
 
             let place = trial.place_of(role).await?;
             let case = format!("{damage:?} of {kind:?} on the {role:?}");
-            trial
-                .kill_and_damage(place, kind, damage)
-                .context(case.clone())?;
+            trial.kill_and_damage(place, kind, damage).context(case.clone())?;
             let recovery = trial.recover(place).await.context(case.clone())?;
             eprintln!("{case}: {recovery:?}");
         }

@@ -44,41 +44,24 @@ async fn an_encrypted_backup_is_restored_only_with_its_key() -> Result<()> {
 
     let now = ["backup", "now", "--to", place.as_str()];
     let with = |key| [&now[..], &["--key-file", key]].concat();
-    says(
-        &cli.ends(2, &with(&both)).await?,
-        "cannot read the key file",
-    )?;
+    says(&cli.ends(2, &with(&both)).await?, "cannot read the key file")?;
     ensure!(!Path::new(&place).exists());
     erase(&cli, "email=ann@example.org").await?;
     let plain = cli.json(&now).await?;
     let plain = plain["id"].as_str().unwrap_or_default();
-    cli.ends(
-        0,
-        &["backup", "check", plain, "--to", &place, "--key-file", &key],
-    )
-    .await?;
+    cli.ends(0, &["backup", "check", plain, "--to", &place, "--key-file", &key]).await?;
     let encrypted = cli.json(&with(&key)).await?;
-    ensure!(
-        encrypted["full"] == true && encrypted["encrypted_for"].is_string(),
-        "{encrypted}"
-    );
+    ensure!(encrypted["full"] == true && encrypted["encrypted_for"].is_string(), "{encrypted}");
     says(&cli.ends(2, &now).await?, "no key was given")?;
-    says(
-        &cli.ends(2, &with(&other)).await?,
-        "does not have the matching key",
-    )?;
+    says(&cli.ends(2, &with(&other)).await?, "does not have the matching key")?;
     let listed = cli.json(&["backup", "list", "--to", &place]).await?;
-    ensure!(
-        listed.as_array().is_some_and(|all| all.len() == 2),
-        "{listed}"
-    );
+    ensure!(listed.as_array().is_some_and(|all| all.len() == 2), "{listed}");
 
     // The node has no key file, so it encrypts later erasures and opt-outs with the newest backup's public key.
     let receipt = erase(&cli, "email=bo@example.org").await?;
     let is_recorded = |r: &serde_json::Value| r["backup_locations"][0]["recorded_at"].is_string();
     until_receipt(&cli, &receipt, is_recorded).await?;
-    cli.ends(0, &["customer", "unsubscribe", "email=cy@example.org"])
-        .await?;
+    cli.ends(0, &["customer", "unsubscribe", "email=cy@example.org"]).await?;
     let has_log = async || {
         let is_log =
             |(name, is_encrypted): &(String, bool)| name.starts_with("consent/") && *is_encrypted;
@@ -87,13 +70,7 @@ async fn an_encrypted_backup_is_restored_only_with_its_key() -> Result<()> {
     until("the consent log is encrypted", WHOLE, has_log).await?;
     server.stop().await?;
     let found = files(&place)?;
-    ensure!(
-        found
-            .iter()
-            .filter(|(name, _)| name.starts_with("erasures/"))
-            .count()
-            == 2
-    );
+    ensure!(found.iter().filter(|(name, _)| name.starts_with("erasures/")).count() == 2);
     let is_as_expected =
         |(name, is_encrypted): &(String, bool)| *is_encrypted != name.starts_with(plain);
     ensure!(found.iter().all(is_as_expected), "{found:?}");
@@ -101,10 +78,7 @@ async fn an_encrypted_backup_is_restored_only_with_its_key() -> Result<()> {
     let restore = ["restore", place.as_str(), "--data", data.as_str()];
     for (flags, words) in [
         (&[][..], "no key was given"),
-        (
-            &["--key-file", other.as_str()][..],
-            "does not have the matching key",
-        ),
+        (&["--key-file", other.as_str()][..], "does not have the matching key"),
         // Even the unencrypted backup needs the key. Bo's later erasure is encrypted, and restoring without it would bring him
         // back.
         (&["--at", plain][..], "is encrypted"),
@@ -114,29 +88,16 @@ async fn an_encrypted_backup_is_restored_only_with_its_key() -> Result<()> {
     }
 
     // After a new key is added at the top of the key file, earlier backups can still be decrypted.
-    std::fs::write(
-        &both,
-        [std::fs::read(&other)?, std::fs::read(&key)?].concat(),
-    )?;
+    std::fs::write(&both, [std::fs::read(&other)?, std::fs::read(&key)?].concat())?;
     let copy = Server::new(Setup::default())?;
     let into = copy.data().display().to_string();
-    let summary = cli
-        .json(&["restore", &place, "--data", &into, "--key-file", &both])
-        .await?;
+    let summary = cli.json(&["restore", &place, "--data", &into, "--key-file", &both]).await?;
     ensure!(summary["consent_gaps"] == json!([]), "{summary}");
     let copy = started(copy).await?;
     let cli = copy.commands();
-    cli.ends(1, &["customer", "show", "email=bo@example.org"])
-        .await?;
-    says(
-        &cli.ends(0, &["customer", "show", "email=di@example.org"])
-            .await?,
-        "di",
-    )?;
-    says(
-        &cli.ends(0, &["suppression", "list"]).await?,
-        "cy@example.org",
-    )
+    cli.ends(1, &["customer", "show", "email=bo@example.org"]).await?;
+    says(&cli.ends(0, &["customer", "show", "email=di@example.org"]).await?, "di")?;
+    says(&cli.ends(0, &["suppression", "list"]).await?, "cy@example.org")
 }
 
 /// Release 0.3.0 made the key, a full backup with Ann, Bo and Cy, and an incremental one with Di. It then erased Bo and

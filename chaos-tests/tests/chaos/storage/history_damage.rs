@@ -20,18 +20,14 @@ async fn with_tables(nodes: usize) -> Result<Cluster> {
     }
     let receipt = erase(&cli, "id=eve").await?;
     let wait = WHOLE.as_secs().to_string();
-    cli.ends(0, &["customer", "erasure", &receipt, "--wait", &wait])
-        .await?;
+    cli.ends(0, &["customer", "erasure", &receipt, "--wait", &wait]).await?;
     Ok(cluster)
 }
 
 /// Stops a node and flips a bit in the first block of each table of decision records. Returns their directory.
 async fn damage(cluster: &mut Cluster, place: usize) -> Result<PathBuf> {
     cluster.stop(place).await?;
-    let tables = cluster
-        .node(place)
-        .data()
-        .join("history/keyspaces/1/tables");
+    let tables = cluster.node(place).data().join("history/keyspaces/1/tables");
     for table in std::fs::read_dir(&tables)? {
         let table = table?.path();
         let mut bytes = std::fs::read(&table)?;
@@ -51,10 +47,7 @@ async fn a_node_with_damaged_history_hands_over_its_shards_until_it_is_replaced(
     let tables = damage(&mut cluster, place).await?;
     cluster.again(place).await?;
     let status = reports(cluster.node(other), 1, &["history_damaged"]).await?;
-    says(
-        &status,
-        &format!("the history of {label} is damaged: {}", tables.display()),
-    )?;
+    says(&status, &format!("the history of {label} is damaged: {}", tables.display()))?;
     says(&status, "`sojourn repair --apply`")?;
     cluster.owns_nothing(place).await?;
     ensure!(cluster.history_damage(other).await?.is_none());
@@ -63,23 +56,12 @@ async fn a_node_with_damaged_history_hands_over_its_shards_until_it_is_replaced(
     let loading = load(client.clone(), "after");
     more(&loading, 48).await?;
     let books = loading.finish().await?;
-    let backups = cluster
-        .node(other)
-        .scratch()
-        .join("backups")
-        .display()
-        .to_string();
-    cluster
-        .commands()
-        .json(&["backup", "now", "--to", &backups])
-        .await?;
+    let backups = cluster.node(other).scratch().join("backups").display().to_string();
+    cluster.commands().json(&["backup", "now", "--to", &backups]).await?;
 
     cluster.kill(place)?;
     let data = cluster.node(place).data().display().to_string();
-    cluster
-        .commands()
-        .ends(0, &["repair", "--data", &data, "--apply"])
-        .await?;
+    cluster.commands().ends(0, &["repair", "--data", &data, "--apply"]).await?;
     cluster.again(place).await?;
     cluster.whole(3).await?;
     reports(cluster.node(other), 0, &[]).await?;
@@ -91,18 +73,11 @@ async fn a_single_node_with_damaged_history_reports_it_and_keeps_accepting_signa
     let mut cluster = with_tables(1).await?;
     let tables = damage(&mut cluster, 0).await?;
     cluster.again(0).await?;
-    let found = cluster
-        .history_damage(0)
-        .await?
-        .context("it found nothing")?;
+    let found = cluster.history_damage(0).await?.context("it found nothing")?;
     says(&found, &tables.display().to_string())?;
     let status = reports(cluster.node(0), 1, &["history_damaged"]).await?;
     says(&status, "keep its data directory")?;
-    let receipt = send(
-        &cluster.client()?,
-        signal("l.tick", &customer("fay"), "first"),
-    )
-    .await?;
+    let receipt = send(&cluster.client()?, signal("l.tick", &customer("fay"), "first")).await?;
     ensure!(!receipt.duplicate);
     Ok(())
 }

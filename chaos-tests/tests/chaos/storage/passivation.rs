@@ -30,18 +30,12 @@ async fn awake(server: &Server) -> Result<usize> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_flood_of_customers_is_passivated_and_those_who_return_stay_awake() -> Result<()> {
-    let setup = Setup {
-        shards: SHARDS,
-        ..Setup::default()
-    };
+    let setup = Setup { shards: SHARDS, ..Setup::default() };
     let server = Server::start(setup).await?;
     let client = server.client()?;
     publish(&client, JOURNEY).await?;
     let is_in_first_shard = |name: &String| {
-        let key = sojourn_journey::signal::Identifier {
-            name: "id".into(),
-            value: name.clone(),
-        };
+        let key = sojourn_journey::signal::Identifier { name: "id".into(), value: name.clone() };
         shard_of(customer_hash("default", &key), SHARDS).0 == 0
     };
     let keep = AWAKE_CUSTOMERS / usize::from(SHARDS);
@@ -59,21 +53,16 @@ async fn a_flood_of_customers_is_passivated_and_those_who_return_stay_awake() ->
     ensure!(count < keep / 4, "{count} newcomers are awake");
 
     // The first of these is a duplicate, which must be recognised although its customer has been passivated.
-    for (kind, id) in [
-        ("shop.joined", "joined"),
-        ("shop.visited", "first"),
-        ("shop.visited", "second"),
-    ] {
+    for (kind, id) in
+        [("shop.joined", "joined"), ("shop.visited", "first"), ("shop.visited", "second")]
+    {
         send_to_all(kind, id).await?;
     }
     let count = awake(&server).await?;
     ensure!(count == customers.len(), "only {count} regulars are awake");
     for who in customers.iter().step_by(10) {
         let visited = stages(&timeline(&client, who, "visits").await?);
-        ensure!(
-            visited == ["joined", "first", "second"],
-            "{who}: {visited:?}"
-        );
+        ensure!(visited == ["joined", "first", "second"], "{who}: {visited:?}");
     }
     Ok(())
 }

@@ -64,10 +64,7 @@ impl Ledger {
                 bail!("signal {}: {outcome:?}", signal.signal_id());
             };
             // If a crash lost the original receipt, this one is a duplicate that differs only in that flag.
-            let first = Receipt {
-                duplicate: false,
-                ..receipt.clone()
-            };
+            let first = Receipt { duplicate: false, ..receipt.clone() };
             self.sent.push((signal, first));
         }
         Ok(())
@@ -127,10 +124,7 @@ async fn timelines_receipts_and_figures_survive_checkpoints_stops_and_kills() ->
         }
         server.again().await?;
         let after = figures(&client, "round").await?;
-        ensure!(
-            before == after,
-            "round {round}: {before:#?} became {after:#?}"
-        );
+        ensure!(before == after, "round {round}: {before:#?} became {after:#?}");
         all_promises(&client, &ledger, &customers).await?;
     }
     let some = ledger.sent.len() - 60;
@@ -144,9 +138,7 @@ async fn settled(client: &Client) -> Result<sojourn_chaos_tests::invariants::Fig
         let first = figures(client, "round").await?;
         for (id, ..) in &first.executions {
             let reference = sojourn_client::ExecutionRef::Id(id.clone());
-            let found = client
-                .get(&reference, sojourn_client::Read::default())
-                .await?;
+            let found = client.get(&reference, sojourn_client::Read::default()).await?;
             if found.execution.is_none_or(|e| !e.owed.is_empty()) {
                 return Ok(None);
             }
@@ -169,11 +161,9 @@ async fn acknowledged_signals_survive_crashes_under_load_exactly_once() -> Resul
         let at = chance.random_range(20..150);
         let loading = ledger.round(&client, &mut chance, &customers, 200);
         let killing = async {
-            until(
-                "receipts before the kill",
-                Duration::from_secs(60),
-                async || Ok((server.receipts().await? >= at).then_some(())),
-            )
+            until("receipts before the kill", Duration::from_secs(60), async || {
+                Ok((server.receipts().await? >= at).then_some(()))
+            })
             .await?;
             server.crash().await
         };
@@ -239,15 +229,8 @@ async fn destroyed(story: &str, orderly: bool) -> Result<()> {
     }
     let folder = server.data().join("checkpoints");
     ensure!(destroy(&folder)? > 0, "there is a checkpoint to destroy");
-    server
-        .again()
-        .await
-        .context("with its checkpoints destroyed it starts all the same")?;
-    ensure!(
-        server.stderr().contains("set aside"),
-        "it says so:\n{}",
-        server.stderr()
-    );
+    server.again().await.context("with its checkpoints destroyed it starts all the same")?;
+    ensure!(server.stderr().contains("set aside"), "it says so:\n{}", server.stderr());
     let after = figures(&client, "round").await?;
     ensure!(before == after, "{before:#?} became {after:#?}");
     for (who, before) in customers.iter().zip(timelines) {

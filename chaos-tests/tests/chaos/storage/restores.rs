@@ -46,12 +46,7 @@ async fn a_rehearsal_is_not_taken_for_production() -> Result<()> {
     cli.ends(0, &chosen).await?;
     new.launch()?;
     new.listening().await?;
-    ensure!(
-        execution(&new.client()?, &customer("ann"), "load")
-            .await?
-            .stage
-            == "here"
-    );
+    ensure!(execution(&new.client()?, &customer("ann"), "load").await?.stage == "here");
     Ok(())
 }
 
@@ -87,9 +82,7 @@ stages:
 
 /// Waits for a webhook about a customer's order, and returns its key. The first `skip` requests are ignored.
 async fn key_of(server: &Server, shop: &Hook, name: &str, skip: usize) -> Result<String> {
-    let id = execution(&server.client()?, &customer(name), "order")
-        .await?
-        .id;
+    let id = execution(&server.client()?, &customer(name), "order").await?.id;
     until("the webhook arrives", WHOLE, async || {
         let mut keys = shop.got().into_iter().skip(skip).map(|got| got.key);
         Ok(keys.find(|key| key.starts_with(&id)))
@@ -137,10 +130,7 @@ async fn after_a_restore_only_the_same_action_has_the_same_key() -> Result<()> {
             send(&client, signal(kind, &customer(name), id)).await?;
         }
         let after = key_of(&new, &shop, name, earlier).await?;
-        ensure!(
-            (after == before) == is_repeat,
-            "{name}: {before}, then {after}"
-        );
+        ensure!((after == before) == is_repeat, "{name}: {before}, then {after}");
     }
     Ok(())
 }

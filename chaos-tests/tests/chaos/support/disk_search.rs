@@ -40,9 +40,7 @@ fn decompressed(frame: &[u8]) -> Vec<u8> {
 fn read_used(path: &Path) -> Result<Vec<u8>> {
     const ZEROS: [u8; 4_096] = [0; 4_096];
     let mut bytes = std::fs::read(path)?;
-    let unused = bytes
-        .rchunks(ZEROS.len())
-        .take_while(|block| **block == ZEROS);
+    let unused = bytes.rchunks(ZEROS.len()).take_while(|block| **block == ZEROS);
     let used = bytes.len() - unused.count() * ZEROS.len();
     bytes.truncate(used);
     Ok(bytes)

@@ -89,10 +89,7 @@ fn unique(prefix: &str) -> String {
 
 /// Creates a service account in the client's workspace, and returns its token.
 pub async fn new_token(admin: &Client, account: &str, profile: &str) -> Result<String> {
-    let grant = Grant {
-        profile: profile.to_owned(),
-        ..Grant::default()
-    };
+    let grant = Grant { profile: profile.to_owned(), ..Grant::default() };
     let new = ServiceAccount {
         name: account.to_owned(),
         grants: vec![grant],
@@ -124,10 +121,7 @@ pub async fn ends(commands: &Cli, token: &str, code: i32, args: &[&str]) -> Resu
     let output = run(commands, token, args).await?;
     let text = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
     let status = output.status;
-    ensure!(
-        status.code() == Some(code),
-        "{args:?} ended with {status}: {text}"
-    );
+    ensure!(status.code() == Some(code), "{args:?} ended with {status}: {text}");
     Ok(text)
 }
 

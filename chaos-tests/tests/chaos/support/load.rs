@@ -27,11 +27,9 @@ pub fn load(client: Client, name: &str) -> Load {
 pub async fn more(load: &Load, count: usize) -> Result<()> {
     let count = scaled(count);
     let wanted = load.answered() + count;
-    until(
-        &format!("{count} more receipts"),
-        Duration::from_secs(60),
-        async || Ok((load.answered() >= wanted).then_some(())),
-    )
+    until(&format!("{count} more receipts"), Duration::from_secs(60), async || {
+        Ok((load.answered() >= wanted).then_some(()))
+    })
     .await
 }
 

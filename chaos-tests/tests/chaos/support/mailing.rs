@@ -25,16 +25,11 @@ stages:
 "#;
 
 pub fn with_relay(setup: Setup, url: &str) -> Setup {
-    setup
-        .env("SOJOURN_EMAIL__RELAY", url)
-        .env("SOJOURN_EMAIL__FROM", "shop@example.org")
+    setup.env("SOJOURN_EMAIL__RELAY", url).env("SOJOURN_EMAIL__FROM", "shop@example.org")
 }
 
 pub async fn eventually(what: &str, holds: impl Fn() -> bool) -> Result<()> {
-    until(what, Duration::from_secs(60), async || {
-        Ok(holds().then_some(()))
-    })
-    .await
+    until(what, Duration::from_secs(60), async || Ok(holds().then_some(()))).await
 }
 
 /// A path report on the `messages` source.
@@ -86,22 +81,15 @@ impl Shop {
         let relay = MailRelay::listen(0).await?;
         let server = Server::start(with_relay(setup, &relay.url())).await?;
         let client = server.client()?;
-        Ok(Shop {
-            server,
-            relay,
-            client,
-        })
+        Ok(Shop { server, relay, client })
     }
 
     /// Sends a signal with attributes, and returns the notes of its receipt.
     pub async fn tell(&self, kind: &str, who: &str, attributes: Value) -> Result<String> {
         static NEXT: AtomicU64 = AtomicU64::new(0);
         let id = NEXT.fetch_add(1, Ordering::Relaxed).to_string();
-        let receipt = send(
-            &self.client,
-            signal(kind, &customer(who), &id).attributes(&attributes)?,
-        )
-        .await?;
+        let receipt =
+            send(&self.client, signal(kind, &customer(who), &id).attributes(&attributes)?).await?;
         Ok(receipt.notes.join("\n"))
     }
 
@@ -113,13 +101,9 @@ impl Shop {
 
     /// Waits until no action is pending, and returns the execution's timeline.
     pub async fn settled(&self, who: &str, journey: &str) -> Result<String> {
-        until_execution(
-            &self.client,
-            &customer(who),
-            journey,
-            "has no pending action",
-            |e| e.owed.is_empty(),
-        )
+        until_execution(&self.client, &customer(who), journey, "has no pending action", |e| {
+            e.owed.is_empty()
+        })
         .await?;
         self.timeline(who, journey).await
     }
@@ -144,11 +128,8 @@ impl Shop {
     /// The subjects of the messages that arrived for an address, sorted.
     pub fn subjects(&self, address: &str) -> Vec<String> {
         let got = self.relay.got();
-        let mut subjects: Vec<_> = got
-            .iter()
-            .filter(|m| m.to == address)
-            .map(|m| m.header("Subject"))
-            .collect();
+        let mut subjects: Vec<_> =
+            got.iter().filter(|m| m.to == address).map(|m| m.header("Subject")).collect();
         subjects.sort();
         subjects
     }
@@ -156,8 +137,7 @@ impl Shop {
     /// Starts the [`OFFER`] journey for a customer with this address, and returns whether the email arrived.
     pub async fn offer(&self, who: &str, address: &str) -> Result<bool> {
         let before = self.relay.got().len();
-        self.tell("shop.offer", who, json!({ "email": address }))
-            .await?;
+        self.tell("shop.offer", who, json!({ "email": address })).await?;
         self.settled(who, "offer").await?;
         Ok(self.relay.got().len() > before)
     }

@@ -44,11 +44,7 @@ impl MockApi {
         let (received, respond) = (requests.clone(), Arc::new(respond));
         let handler = move |method: Method, uri: Uri, headers: HeaderMap, body: String| {
             let line = format!("{method} {uri}");
-            let request = Request {
-                line,
-                headers,
-                body,
-            };
+            let request = Request { line, headers, body };
             let (status, json) = respond(&request);
             received.lock().push(request);
             let status = StatusCode::from_u16(status).unwrap_or_default();
@@ -59,20 +55,13 @@ impl MockApi {
         let url = format!("http://{}", listener.local_addr()?);
         let router = axum::Router::new().fallback(handler);
         let task = tokio::spawn(async move { drop(axum::serve(listener, router).await) });
-        Ok(MockApi {
-            url,
-            requests,
-            task,
-        })
+        Ok(MockApi { url, requests, task })
     }
 
     /// The requests so far whose method and path contain `part`.
     pub fn requests(&self, part: &str) -> Vec<Request> {
         let all = self.requests.lock();
-        all.iter()
-            .filter(|r| r.line.contains(part))
-            .cloned()
-            .collect()
+        all.iter().filter(|r| r.line.contains(part)).cloned().collect()
     }
 
     /// The bodies so far that contain `text`.
@@ -133,27 +122,14 @@ pub struct Bench {
 impl Bench {
     pub async fn start() -> Result<Bench> {
         let files = Files::new()?;
-        for name in [
-            "token",
-            "password",
-            "client_secret",
-            "refresh_token",
-            "webhook_secret",
-        ] {
+        for name in ["token", "password", "client_secret", "refresh_token", "webhook_secret"] {
             files.write(&format!("default/{name}"), &format!("secret-{name}\n"))?;
         }
-        let server = Server::start(
-            files
-                .setup()
-                .env("SOJOURN_LOG", "info,sojourn_engine::actions=trace"),
-        )
-        .await?;
+        let server =
+            Server::start(files.setup().env("SOJOURN_LOG", "info,sojourn_engine::actions=trace"))
+                .await?;
         let client = server.client()?;
-        Ok(Bench {
-            server,
-            client,
-            files,
-        })
+        Ok(Bench { server, client, files })
     }
 
     /// Runs a command, whose arguments contain no spaces, and checks its exit code.
@@ -166,11 +142,7 @@ impl Bench {
     pub async fn endpoint(&self, url: &str, definition: &str, flags: &str) -> Result<String> {
         let file = self.files.write("endpoint.yaml", definition)?;
         let delays = "--backoff-first 20ms --backoff-max 100ms --breaker-failures 1000";
-        self.run(
-            0,
-            &format!("endpoint put api --url {url} --file {file} {delays} {flags}"),
-        )
-        .await
+        self.run(0, &format!("endpoint put api --url {url} --file {file} {delays} {flags}")).await
     }
 
     /// Publishes a journey that the signal `NAME.go` starts and that runs one action, which must have `await: it`. The
@@ -197,15 +169,11 @@ stages:
     pub async fn call(&self, journey: &str, who: &str) -> Result<Execution> {
         let (who, kind) = (customer(who), format!("{journey}.go"));
         send(&self.client, signal(&kind, &who, &kind)).await?;
-        until_execution(&self.client, &who, journey, "ends", |e| {
-            e.stage != "calling"
-        })
-        .await
+        until_execution(&self.client, &who, journey, "ends", |e| e.stage != "calling").await
     }
 
     /// A customer's timeline as JSON text.
     pub async fn timeline(&self, who: &str) -> Result<String> {
-        self.run(0, &format!("execution timeline --json --customer id={who}"))
-            .await
+        self.run(0, &format!("execution timeline --json --customer id={who}")).await
     }
 }

@@ -77,10 +77,7 @@ pub fn gzip(bytes: &[u8]) -> Result<Vec<u8>> {
 
 /// Runs `hook put` with these space-separated arguments. Returns the hook's write key if it has one, and otherwise its URL.
 pub async fn put_hook(commands: &Cli, words: &str) -> Result<String> {
-    let args: Vec<&str> = ["hook", "put"]
-        .into_iter()
-        .chain(words.split(' '))
-        .collect();
+    let args: Vec<&str> = ["hook", "put"].into_iter().chain(words.split(' ')).collect();
     let saved = commands.json(&args).await?;
     let secret = saved["write_key"].as_str().or(saved["address"].as_str());
     Ok(secret.context("no address")?.to_owned())
@@ -99,10 +96,7 @@ pub async fn use_types(client: &Client, types: &[&str]) -> Result<()> {
 
 /// The latest signals of a hook, without duplicates.
 pub async fn received(client: &Client, hook: &str) -> Result<Vec<Signal>> {
-    let latest = ListRecentSignalsRequest {
-        limit: 200,
-        ..Default::default()
-    };
+    let latest = ListRecentSignalsRequest { limit: 200, ..Default::default() };
     let recent = client.recent_signals(latest).await?.signals.into_iter();
     let first = recent.filter(|one| one.receipt.as_ref().is_some_and(|r| !r.duplicate));
     let signals = first.filter_map(|one| one.signal);
@@ -136,10 +130,7 @@ pub fn python(script: &str) -> Option<Command> {
 /// A script in console/test/senders, or `None` if the test must be skipped.
 pub fn node(script: &str) -> Option<Command> {
     let console = workspace().join("console");
-    if !console
-        .join("node_modules/@segment/analytics-node")
-        .exists()
-    {
+    if !console.join("node_modules/@segment/analytics-node").exists() {
         skipped("run `npm ci` in console/ first");
         return None;
     }
@@ -181,22 +172,12 @@ pub async fn upload(
         definition: "orders".into(),
         ..Default::default()
     };
-    let channel = tonic::transport::Endpoint::from_shared(server.url())?
-        .connect()
-        .await?;
-    let mut batches = EventLogsClient::new(channel.clone())
-        .convert(request)
-        .await?
-        .into_inner();
+    let channel = tonic::transport::Endpoint::from_shared(server.url())?.connect().await?;
+    let mut batches = EventLogsClient::new(channel.clone()).convert(request).await?.into_inner();
     while let Some(wire::ConvertEventLogResponse { signals, .. }) = batches.message().await? {
         if !signals.is_empty() {
-            let batch = wire::SendBatchRequest {
-                workspace: workspace.into(),
-                signals,
-            };
-            SignalsClient::new(channel.clone())
-                .send_batch(batch)
-                .await?;
+            let batch = wire::SendBatchRequest { workspace: workspace.into(), signals };
+            SignalsClient::new(channel.clone()).send_batch(batch).await?;
         }
     }
     Ok(())

@@ -118,18 +118,9 @@ pub(crate) async fn run(
         }
         AccountCommand::Disable(named) | AccountCommand::Enable(named) => {
             let disabled = matches!(args.command, AccountCommand::Disable(_));
-            let account = ServiceAccount {
-                disabled,
-                ..find(&client, &named.name).await?
-            };
+            let account = ServiceAccount { disabled, ..find(&client, &named.name).await? };
             let response = client.put_account(account, named.actor.name()).await?;
-            saved(
-                &client,
-                response,
-                if disabled { "disabled" } else { "enabled" },
-                output,
-            )
-            .await;
+            saved(&client, response, if disabled { "disabled" } else { "enabled" }, output).await;
         }
         AccountCommand::Delete(named) => {
             let response = client.delete_account(&named.name, named.actor.name());
@@ -185,11 +176,7 @@ fn profiles(account: &ServiceAccount) -> String {
 }
 
 fn state(account: &ServiceAccount) -> String {
-    String::from(if account.disabled {
-        "disabled"
-    } else {
-        "enabled"
-    })
+    String::from(if account.disabled { "disabled" } else { "enabled" })
 }
 
 fn list(accounts: &[ServiceAccount], output: &mut Output) {
@@ -199,14 +186,7 @@ fn list(accounts: &[ServiceAccount], output: &mut Output) {
     if accounts.is_empty() {
         return output.talk("no service accounts; create one with `sojourn account create`");
     }
-    let mut table = columns(&[
-        "name",
-        "state",
-        "profiles",
-        "sources",
-        "tokens",
-        "last used",
-    ]);
+    let mut table = columns(&["name", "state", "profiles", "sources", "tokens", "last used"]);
     for account in accounts {
         table.row([
             account.name.clone(),

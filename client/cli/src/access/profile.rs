@@ -31,12 +31,7 @@ enum ProfileCommand {
         /// Profile name
         name: String,
         /// Permission to include, such as journeys.read; separate several with commas or repeat the flag
-        #[arg(
-            long = "permission",
-            value_name = "NAME",
-            value_delimiter = ',',
-            required = true
-        )]
+        #[arg(long = "permission", value_name = "NAME", value_delimiter = ',', required = true)]
         permissions: Vec<String>,
         /// Who the profile is for
         #[arg(long, value_name = "TEXT")]
@@ -72,8 +67,7 @@ pub(crate) async fn run(
             if output.json() {
                 output.value(&to_json(profile));
             } else {
-                all.permissions
-                    .retain(|permission| profile.permissions.contains(&permission.name));
+                all.permissions.retain(|permission| profile.permissions.contains(&permission.name));
                 output.data(format_args!("{name}: {}\n", profile.description));
                 permissions(&all.permissions, output);
             }
@@ -82,12 +76,7 @@ pub(crate) async fn run(
             let all = client.profiles().await.map_err(CliError::reading)?;
             permissions(&all.permissions, output);
         }
-        ProfileCommand::Put {
-            name,
-            permissions,
-            description,
-            actor,
-        } => {
+        ProfileCommand::Put { name, permissions, description, actor } => {
             let profile = Profile {
                 name,
                 description: description.unwrap_or_default(),

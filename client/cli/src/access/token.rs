@@ -127,21 +127,13 @@ pub(crate) async fn run(
                 workspaces: new.workspaces,
                 sources: new.sources,
             };
-            let (account, name) = (
-                new.account.unwrap_or_default(),
-                new.name.unwrap_or_default(),
-            );
+            let (account, name) = (new.account.unwrap_or_default(), new.name.unwrap_or_default());
             let lifetime = new.expires.unwrap_or_default();
             let created = client.create_token(&account, &name, scope, lifetime, new.actor.name());
             let created = created.await?;
             reveal(&created.token.unwrap_or_default(), &created.secret, output);
         }
-        TokenCommand::Rotate {
-            id,
-            overlap,
-            expires,
-            actor,
-        } => {
+        TokenCommand::Rotate { id, overlap, expires, actor } => {
             let lifetime = expires.unwrap_or_default();
             let rotated = client.rotate_token(&id, overlap, lifetime, actor.name());
             let rotated = rotated.await?;
@@ -216,10 +208,7 @@ fn list(tokens: &[ApiToken], output: &mut Output) {
             time_or_never(token.expires_at),
             time_or_never(token.last_used_at),
             token.created_by.clone(),
-            listed(
-                &[scope.permissions, scope.workspaces, scope.sources].concat(),
-                "",
-            ),
+            listed(&[scope.permissions, scope.workspaces, scope.sources].concat(), ""),
         ]);
     }
     output.data(table);

@@ -37,10 +37,7 @@ fn recipient(to: &AlertRecipient) -> String {
     if to.endpoint.is_empty() {
         return to.email.clone();
     }
-    let inputs = to
-        .inputs
-        .iter()
-        .map(|(name, value)| format!(" {name}={value:?}"));
+    let inputs = to.inputs.iter().map(|(name, value)| format!(" {name}={value:?}"));
     let inputs: String = inputs.collect();
     let text = format!("endpoint {} {}{inputs}", to.endpoint, to.operation);
     text.trim_end().to_owned()
@@ -187,11 +184,7 @@ pub(super) fn settings(response: &AlertSettingsResponse, output: &mut Output) {
         "{rules}\n\nAlerts fire after {} and resolve after {}.\nRecipients: {}",
         span(fire.unwrap_or(0).into()),
         span(resolve.unwrap_or(0).into()),
-        if recipients.is_empty() {
-            "none".to_owned()
-        } else {
-            recipients.join(", ")
-        },
+        if recipients.is_empty() { "none".to_owned() } else { recipients.join(", ") },
     ));
     let mut signals = table(["signal type", "last seen", "allowed silence"]);
     for signal in &response.signals {

@@ -14,9 +14,7 @@ pub(super) fn find(
 ) -> Vec<Problem> {
     let mut found = Vec::new();
     for change in plan.changes.iter().filter(|change| change.is_off) {
-        let sends = [Kind::Endpoint, Kind::Integration]
-            .map(Kind::word)
-            .contains(&change.kind);
+        let sends = [Kind::Endpoint, Kind::Integration].map(Kind::word).contains(&change.kind);
         let enables = "the endpoint is disabled, and saving this would enable it and send the webhooks that are waiting; add \
                        --enable-endpoints to allow that";
         match (sends, may_enable) {
@@ -32,10 +30,7 @@ pub(super) fn find(
         let mut all = plan.changes.iter();
         all.any(|change| change.kind == kind.word() && change.name == name)
     };
-    let mut creations = plan
-        .changes
-        .iter()
-        .filter(|change| change.action == Some(Action::Create));
+    let mut creations = plan.changes.iter().filter(|change| change.action == Some(Action::Create));
     let adds_journey = creations.any(|change| change.kind == Kind::Journey.word());
     for (key, (object, state)) in &remote.objects {
         let name = &object.name;

@@ -90,10 +90,7 @@ fn endpoint_fields(fields: &mut Fields) -> Parsed<v1::Endpoint> {
 
 pub(super) fn read_endpoint(node: Node) -> Parsed<v1::Endpoint> {
     Fields::read(node, |fields| {
-        Ok(v1::Endpoint {
-            name: fields.required("endpoint", text)?,
-            ..endpoint_fields(fields)?
-        })
+        Ok(v1::Endpoint { name: fields.required("endpoint", text)?, ..endpoint_fields(fields)? })
     })
 }
 
@@ -176,11 +173,7 @@ fn read_check(fields: &mut Fields, has_document: bool) -> Parsed<Option<v1::Hook
         _ => {}
     }
     let (secret_env, secret_file) = secret.unwrap_or_default();
-    Ok(Some(v1::HookCheck {
-        header: header.unwrap_or_default(),
-        secret_env,
-        secret_file,
-    }))
+    Ok(Some(v1::HookCheck { header: header.unwrap_or_default(), secret_env, secret_file }))
 }
 
 /// Reads everything but the name and rate.
@@ -272,10 +265,7 @@ pub(super) fn write_hook(hook: &v1::Hook) -> Yaml {
         .with_some("form", form)
         .with_plain("signed", signed)
         .with("hmac", &check.header)
-        .with(
-            "secret",
-            write_secret(&check.secret_env, &check.secret_file),
-        )
+        .with("secret", write_secret(&check.secret_env, &check.secret_file))
         .with_plain("rate", *rate)
         .with("document", &normalize(document))
 }

@@ -61,11 +61,7 @@ struct Scan<'a> {
 
 /// Reads the files that hold definitions, sorted by path. Those that are skipped or cannot be read become problems.
 pub(super) fn read(root: &Path, problems: &mut Vec<Problem>) -> Result<Vec<File>, CliError> {
-    let mut scan = Scan {
-        root,
-        files: Vec::new(),
-        problems,
-    };
+    let mut scan = Scan { root, files: Vec::new(), problems };
     scan.folder("")?;
     Ok(scan.files)
 }
@@ -114,14 +110,8 @@ impl Scan<'_> {
     /// Whether this is a symlink that does not resolve to a path inside the directory. Following it would let anyone who can
     /// add a link have other files uploaded, printed or overwritten.
     fn leads_outside(&self, place: &Path) -> bool {
-        let is_inside = || {
-            Some(
-                place
-                    .canonicalize()
-                    .ok()?
-                    .starts_with(self.root.canonicalize().ok()?),
-            )
-        };
+        let is_inside =
+            || Some(place.canonicalize().ok()?.starts_with(self.root.canonicalize().ok()?));
         place.is_symlink() && is_inside() != Some(true)
     }
 
@@ -160,10 +150,7 @@ fn skipped(path: &str) -> Option<Problem> {
             "skipped; a picture's name ends with .png, .jpg, .jpeg or .gif"
         }
         Some(_) => "skipped; a definition's name ends with .yaml, .yml or .json",
-        None if path
-            .split('.')
-            .any(|part| YAML.contains(&&*part.to_lowercase())) =>
-        {
+        None if path.split('.').any(|part| YAML.contains(&&*part.to_lowercase())) => {
             "skipped; only workspace, identity, contact, alerts, titles and views.yaml are read outside the folders"
         }
         None => return None,

@@ -30,13 +30,11 @@ pub(super) enum OnDrift {
 impl OnDrift {
     pub async fn ask() -> Result<OnDrift, CliError> {
         let answer = prompt::line("[k]eep these changes, [o]verwrite them or [S]top").await;
-        Ok(
-            match answer.unwrap_or_default().trim().to_lowercase().as_str() {
-                "k" | "keep" => OnDrift::Keep,
-                "o" | "overwrite" => OnDrift::Overwrite,
-                _ => return Err(CliError::no("stopped; nothing was changed")),
-            },
-        )
+        Ok(match answer.unwrap_or_default().trim().to_lowercase().as_str() {
+            "k" | "keep" => OnDrift::Keep,
+            "o" | "overwrite" => OnDrift::Overwrite,
+            _ => return Err(CliError::no("stopped; nothing was changed")),
+        })
     }
 }
 
@@ -133,11 +131,8 @@ pub(super) fn find(
     records: &Records,
     prune: bool,
 ) -> (Vec<Drift>, Fingerprints) {
-    let live: Fingerprints = remote
-        .objects
-        .values()
-        .flat_map(|(object, _)| fingerprints::of(object))
-        .collect();
+    let live: Fingerprints =
+        remote.objects.values().flat_map(|(object, _)| fingerprints::of(object)).collect();
     let is_pruned = |id: &&String| {
         prune
             && locate(id).is_some_and(|(key, _)| match key.0 {
@@ -154,11 +149,7 @@ pub(super) fn find(
         }
         wanted.extend(fingerprints::of(&object));
     }
-    let recorded = |id: &str| {
-        records
-            .get(id)
-            .map_or("", |record| record.fingerprint.as_str())
-    };
+    let recorded = |id: &str| records.get(id).map_or("", |record| record.fingerprint.as_str());
     let mut found = BTreeMap::new();
     for (id, new) in &wanted {
         let now = live.get(id).map_or("", String::as_str);
@@ -171,10 +162,7 @@ pub(super) fn find(
         let is_setting = matches!(key.0, Kind::Workspace | Kind::Alerts | Kind::Identity);
         found.entry((key.0, name)).or_insert_with(|| Drift {
             name: name.to_owned(),
-            path: local
-                .get(&key)
-                .map(|own| own.path.clone())
-                .unwrap_or_default(),
+            path: local.get(&key).map(|own| own.path.clone()).unwrap_or_default(),
             change: match (now, recorded(id)) {
                 ("", _) if !is_setting => "deleted",
                 (_, "") => "saved",
@@ -194,9 +182,8 @@ fn last_edit(records: &Records, kind: Kind, name: &str) -> Option<(String, i64)>
         Kind::Integration => vec![kind, Kind::Endpoint, Kind::Hook],
         _ => vec![kind],
     };
-    let edits = kinds
-        .into_iter()
-        .filter_map(|kind| records.get(&format!("{}/{name}", kind.word())));
+    let edits =
+        kinds.into_iter().filter_map(|kind| records.get(&format!("{}/{name}", kind.word())));
     let last = edits.max_by_key(|record| record.edited_at)?;
     (!last.editor.is_empty()).then(|| (last.editor.clone(), last.edited_at))
 }
@@ -215,11 +202,7 @@ pub(super) fn keep(
             locate(id).is_none_or(|part| part.0 != *key || part.1 != name.as_str())
         });
         if let Some((live, _)) = remote.objects.get(key) {
-            fingerprints::copy(
-                name,
-                live,
-                kept.entry(key.clone()).or_insert_with(|| live.clone()),
-            );
+            fingerprints::copy(name, live, kept.entry(key.clone()).or_insert_with(|| live.clone()));
         } else {
             kept.remove(key);
         }
@@ -234,16 +217,12 @@ pub(super) async fn check_kept_emails(
     kept: &[Drift],
     plan: &mut Plan,
 ) -> Result<(), Error> {
-    let affects_emails = kept
-        .iter()
-        .any(|one| matches!(one.key.0, Kind::Journey | Kind::Template));
+    let affects_emails = kept.iter().any(|one| matches!(one.key.0, Kind::Journey | Kind::Template));
     if !affects_emails || plan.template_gaps.is_empty() {
         return Ok(());
     }
     let step = super::step::check_templates(client.workspace());
-    let response = client
-        .call_encoded(step.method, step.request.clone())
-        .await?;
+    let response = client.call_encoded(step.method, step.request.clone()).await?;
     for existing in (step.read)(response)?.problems {
         plan.template_gaps.remove(&existing.message);
     }

@@ -18,12 +18,8 @@ const SETTINGS: [(&str, CopySetting); 5] = [
     ("time_zone", |to, from| to.time_zone = from.time_zone),
     ("locale", |to, from| to.locale = from.locale),
     ("company", |to, from| to.company = from.company),
-    ("allowed_origins", |to, from| {
-        to.allowed_origins = from.allowed_origins
-    }),
-    ("record_everything", |to, from| {
-        to.record_everything = from.record_everything
-    }),
+    ("allowed_origins", |to, from| to.allowed_origins = from.allowed_origins),
+    ("record_everything", |to, from| to.record_everything = from.record_everything),
 ];
 
 pub(super) fn of(object: &Object) -> Fingerprints {
@@ -33,10 +29,9 @@ pub(super) fn of(object: &Object) -> Fingerprints {
         (format!("{kind}/{name}"), hash.unwrap_or_default())
     };
     match &object.content {
-        Content::Map(map) => map
-            .iter()
-            .map(|(name, text)| part(kind.word(), name, text, ""))
-            .collect(),
+        Content::Map(map) => {
+            map.iter().map(|(name, text)| part(kind.word(), name, text, "")).collect()
+        }
         Content::Workspace(settings) => {
             let mut defaults = super::settings::workspace_settings(Default::default());
             defaults.time_zone = Some("UTC".to_owned());
@@ -51,13 +46,8 @@ pub(super) fn of(object: &Object) -> Fingerprints {
             parts.into()
         }
         content => {
-            let tests = object
-                .stored_tests()
-                .map(|tests| part(TESTS, &name, tests, ""));
-            tests
-                .into_iter()
-                .chain([part(kind.word(), &name, &content.render(), "{}\n")])
-                .collect()
+            let tests = object.stored_tests().map(|tests| part(TESTS, &name, tests, ""));
+            tests.into_iter().chain([part(kind.word(), &name, &content.render(), "{}\n")]).collect()
         }
     }
 }

@@ -45,14 +45,7 @@ pub(super) fn parse(files: &[File], workspace: &str, problems: &mut Vec<Problem>
                 continue;
             }
         };
-        let object = Object {
-            kind,
-            name,
-            path,
-            content,
-            tests,
-            varies,
-        };
+        let object = Object { kind, name, path, content, tests, varies };
         if let Some(first) = objects.insert(object.key(), object) {
             let what = label(kind.word(), &first.name);
             let message = format!("{} also defines {what}; remove one of them", first.path);
@@ -96,9 +89,7 @@ fn definition(
         Kind::Titles | Kind::Views => single(Content::Map(settings::read_map(root()?)?)),
         Kind::Identity => single(Content::Identity(settings::read_identity(root()?)?)),
         Kind::Alerts => single(Content::Alerts(settings::read_alerts(root()?)?)),
-        Kind::Workspace => single(Content::Workspace(
-            settings::read_workspace(root()?)?.into(),
-        )),
+        Kind::Workspace => single(Content::Workspace(settings::read_workspace(root()?)?.into())),
         Kind::Endpoint => {
             let endpoint = connections::read_endpoint(root()?)?;
             (endpoint.name.clone(), Content::Endpoint(endpoint.into()))
@@ -135,13 +126,7 @@ fn name(kind: Kind, text: &str) -> Parsed<String> {
         (Kind::Paths | Kind::Dashboard, Some(line)) => yaml::parse(line),
         _ => Err(error),
     })?;
-    let missing = || {
-        error_at(
-            1,
-            1,
-            format!("expected `{key}: NAME` in this folder's files"),
-        )
-    };
+    let missing = || error_at(1, 1, format!("expected `{key}: NAME` in this folder's files"));
     yaml::text(entry(root, key).ok_or_else(missing)?)
 }
 
@@ -202,18 +187,11 @@ fn with_versions(test: &File, files: &[&File], used: &mut BTreeSet<String>) -> F
         };
         let before = line.chars().take((node.column as usize).saturating_sub(1));
         let start: usize = before.map(char::len_utf8).sum();
-        let forms = [
-            yaml::quoted(written),
-            format!("'{written}'"),
-            written.clone(),
-        ];
+        let forms = [yaml::quoted(written), format!("'{written}'"), written.clone()];
         if let Some(form) = forms.iter().find(|form| line[start..].starts_with(*form)) {
             line.replace_range(start..start + form.len(), &yaml::quoted(&file.text));
             used.insert(path);
         }
     }
-    File {
-        path: test.path.clone(),
-        text: lines.join("\n"),
-    }
+    File { path: test.path.clone(), text: lines.join("\n") }
 }

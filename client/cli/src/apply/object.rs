@@ -224,10 +224,7 @@ impl Problem {
     pub fn error(path: &str, message: impl Into<String>) -> Problem {
         Problem {
             path: path.to_owned(),
-            detail: v1::Problem {
-                message: message.into(),
-                ..Default::default()
-            },
+            detail: v1::Problem { message: message.into(), ..Default::default() },
         }
     }
 

@@ -62,14 +62,9 @@ impl Change {
     /// The problems in a response, each with its file.
     pub fn problems(&self, reply: Reply) -> Vec<Problem> {
         let own = reply.problems.into_iter().map(|one| (&self.path, one));
-        let of_tests = reply
-            .test_problems
-            .into_iter()
-            .map(|one| (&self.tests, one));
-        let located = own.chain(of_tests).map(|(path, detail)| Problem {
-            path: path.clone(),
-            detail,
-        });
+        let of_tests = reply.test_problems.into_iter().map(|one| (&self.tests, one));
+        let located =
+            own.chain(of_tests).map(|(path, detail)| Problem { path: path.clone(), detail });
         located.collect()
     }
 
@@ -119,12 +114,7 @@ struct Planner<'a> {
 
 /// Lists the requests that would make the workspace match the directory, and the checks of its journeys.
 pub(super) fn compare(local: &Objects, remote: &Remote, steps: &Steps<'_>, prune: bool) -> Plan {
-    let mut planner = Planner {
-        steps,
-        remote,
-        prune,
-        plan: Plan::default(),
-    };
+    let mut planner = Planner { steps, remote, prune, plan: Plan::default() };
     let mut objects = Vec::from_iter(local.values());
     objects.sort_by_key(|object| (object.kind, !object.is_layout()));
     for object in objects {
@@ -304,17 +294,9 @@ impl Plan {
             change.action.is_some() && matches!(change.key.0, Kind::Template | Kind::Journey)
         };
         let templates = step::check_templates(client.workspace());
-        steps.extend(
-            self.changes
-                .iter()
-                .any(affects_emails)
-                .then(|| templates.to_proto()),
-        );
+        steps.extend(self.changes.iter().any(affects_emails).then(|| templates.to_proto()));
         let patient = client.with_deadline(DEADLINE_MAX);
-        let mut results = patient
-            .rehearse(client.workspace(), steps)
-            .await?
-            .into_iter();
+        let mut results = patient.rehearse(client.workspace(), steps).await?.into_iter();
         let mut invalid = BTreeSet::new();
         for mut change in std::mem::take(&mut self.changes) {
             let missing = || Error::new(sojourn_sdk::Code::Internal, "the server skipped a check");
@@ -340,10 +322,7 @@ impl Plan {
                     change.problems(reply)
                 }
             };
-            if problems
-                .iter()
-                .any(|p| p.is_error() && p.path == change.path)
-            {
+            if problems.iter().any(|p| p.is_error() && p.path == change.path) {
                 invalid.insert(change.label());
             }
             self.problems.extend(problems);
@@ -354,15 +333,8 @@ impl Plan {
         // Releases up to 0.3.0 refuse this step, which leaves its response empty.
         for detail in (templates.read)(results.next().unwrap_or_default().response)?.problems {
             self.template_gaps.insert(detail.message.clone());
-            if self
-                .problems
-                .iter()
-                .all(|told| told.detail.message != detail.message)
-            {
-                self.problems.push(Problem {
-                    path: String::new(),
-                    detail,
-                });
+            if self.problems.iter().all(|told| told.detail.message != detail.message) {
+                self.problems.push(Problem { path: String::new(), detail });
             }
         }
         Ok(())

@@ -94,9 +94,7 @@ pub(crate) async fn run(
         output.value(&json!({ "written": written, "problems": problems }));
     }
     if is_refused {
-        return Err(CliError::no(
-            "nothing was written because of the errors above",
-        ));
+        return Err(CliError::no("nothing was written because of the errors above"));
     }
     output.talk(format_args!("wrote {}", count_of(written.len(), "file")));
     Ok(exit)
@@ -135,9 +133,7 @@ fn omission(object: &Object, state: &RemoteState) -> Option<String> {
     let (kind, name) = (object.kind.word(), &object.name);
     let unrecorded = "but files don't record that, so in a new workspace `apply` will";
     match (state.is_off, state.rollout) {
-        (true, _) => Some(format!(
-            "{kind} {name} is not active, {unrecorded} activate it"
-        )),
+        (true, _) => Some(format!("{kind} {name} is not active, {unrecorded} activate it")),
         (false, Some(rollout)) => Some(format!(
             "only {}% of entering customers get this version, {unrecorded} give it to everyone",
             rollout.share
@@ -150,18 +146,10 @@ fn omission(object: &Object, state: &RemoteState) -> Option<String> {
 fn exposures(object: &Object) -> Vec<String> {
     let (mut content, mut found) = (object.content.clone(), Vec::new());
     let has_url = matches!(object.kind, Kind::Endpoint | Kind::Integration);
-    if has_url
-        && content
-            .render()
-            .lines()
-            .any(|line| secrets::masked(line).is_some())
-    {
+    if has_url && content.render().lines().any(|line| secrets::masked(line).is_some()) {
         found.push("a URL here may contain a secret; if so, store it as the credential `url` before you commit this".to_owned());
     }
-    if secrets::files(&mut content)
-        .iter()
-        .any(|file| file.starts_with('/'))
-    {
+    if secrets::files(&mut content).iter().any(|file| file.starts_with('/')) {
         found.push("a secret's path is absolute, so every workspace that gets this file uses that same secret".to_owned());
     }
     found

@@ -65,14 +65,8 @@ impl Remote {
             Some(folder) if is_html(&content) => format!("{folder}/{name}.html"),
             Some(folder) => format!("{folder}/{name}.md"),
         };
-        let object = Object {
-            kind,
-            name: name.to_owned(),
-            path,
-            content,
-            tests: Vec::new(),
-            varies: false,
-        };
+        let object =
+            Object { kind, name: name.to_owned(), path, content, tests: Vec::new(), varies: false };
         let entry = self.objects.entry(object.key());
         entry.or_insert((object, RemoteState::default()))
     }
@@ -118,13 +112,9 @@ impl Remote {
                 for saved in client.integrations().await? {
                     let is_off = saved.outgoing && disabled.iter().any(|e| e.name == saved.name);
                     let (name, is_outdated) = (saved.name.clone(), saved.outdated);
-                    let parts = [
-                        (Kind::Hook, saved.incoming),
-                        (Kind::Endpoint, saved.outgoing),
-                    ];
+                    let parts = [(Kind::Hook, saved.incoming), (Kind::Endpoint, saved.outgoing)];
                     let parts = parts.into_iter().filter(|(_, exists)| *exists);
-                    self.owned
-                        .extend(parts.map(|(part, _)| (part, name.clone())));
+                    self.owned.extend(parts.map(|(part, _)| (part, name.clone())));
                     let request = connections::integration_request(saved);
                     let (_, state) = self.add(kind, &name, Content::Integration(request.into()));
                     (state.is_outdated, state.is_off) = (is_outdated, is_off);
@@ -150,11 +140,7 @@ impl Remote {
             Kind::Stream => {
                 let listed = client.event_streams().await?;
                 for settings in listed.into_iter().filter_map(|info| info.stream) {
-                    self.add(
-                        kind,
-                        &settings.name.clone(),
-                        Content::Stream(settings.into()),
-                    );
+                    self.add(kind, &settings.name.clone(), Content::Stream(settings.into()));
                 }
             }
             Kind::Picture => {

@@ -66,9 +66,7 @@ fn file(root: &Path, path: &str) -> String {
 
 pub(super) fn problems(root: &Path, problems: &[Problem], output: &mut Output) {
     tell_all(
-        problems
-            .iter()
-            .map(|problem| (file(root, &problem.path), problem.detail.clone())),
+        problems.iter().map(|problem| (file(root, &problem.path), problem.detail.clone())),
         output,
     );
 }
@@ -109,9 +107,7 @@ pub(super) fn results(changes: &[Change], statuses: &[Status], output: &mut Outp
         let is_new = change.action == Some(Action::Create) && *status == Status::Applied;
         if is_new && change.kind == "hook" {
             let name = &change.name;
-            output.talk(format_args!(
-                "`sojourn hook show {name}` prints the URL of hook {name}"
-            ));
+            output.talk(format_args!("`sojourn hook show {name}` prints the URL of hook {name}"));
         }
     }
 }

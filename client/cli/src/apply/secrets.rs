@@ -13,22 +13,12 @@ const TOKEN_CHARS: usize = 20;
 /// Finds the workspace's directory under `secrets.dir`, with its last separator, by rehearsing a hook whose secret has a
 /// relative path. `None` if there is no such directory, or the caller may not define hooks.
 pub(super) async fn home(client: &Client) -> Option<String> {
-    let steps = Steps {
-        workspace: client.workspace(),
-        actor: PROBE,
-        note: "",
-    };
+    let steps = Steps { workspace: client.workspace(), actor: PROBE, note: "" };
     let step = steps.save_hook(v1::Hook {
         name: PROBE.to_owned(),
         r#type: PROBE.to_owned(),
-        customer: vec![v1::Identifier {
-            name: "id".to_owned(),
-            value: "/id".to_owned(),
-        }],
-        check: Some(v1::HookCheck {
-            secret_file: PROBE.to_owned(),
-            ..Default::default()
-        }),
+        customer: vec![v1::Identifier { name: "id".to_owned(), value: "/id".to_owned() }],
+        check: Some(v1::HookCheck { secret_file: PROBE.to_owned(), ..Default::default() }),
         ..Default::default()
     });
     let results = client.rehearse(client.workspace(), vec![step.to_proto()]);

@@ -149,9 +149,7 @@ fn read_rule(node: Node) -> Parsed<v1::AlertRule> {
     let period = |node| converted(node, crate::alert::period);
     Fields::read(node, |fields| {
         Ok(v1::AlertRule {
-            kind: fields
-                .required("kind", |node| converted(node, kind))?
-                .into(),
+            kind: fields.required("kind", |node| converted(node, kind))?.into(),
             subject: fields.or_default("subject", text)?,
             threshold: fields.or_default("threshold", positive)?,
             period_seconds: fields.or_default("period", period)?.into(),

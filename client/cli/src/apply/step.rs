@@ -25,18 +25,11 @@ pub(super) struct Reply {
 
 impl Reply {
     fn problems(problems: Vec<v1::Problem>) -> Reply {
-        Reply {
-            problems,
-            ..Reply::default()
-        }
+        Reply { problems, ..Reply::default() }
     }
 
     fn warnings(warnings: Vec<String>) -> Reply {
-        let warning = |message| v1::Problem {
-            message,
-            warning: true,
-            ..Default::default()
-        };
+        let warning = |message| v1::Problem { message, warning: true, ..Default::default() };
         Reply::problems(warnings.into_iter().map(warning).collect())
     }
 
@@ -50,10 +43,7 @@ impl Reply {
     }
 
     fn saved(saved: Option<Content>, warnings: Vec<String>) -> Reply {
-        Reply {
-            saved,
-            ..Reply::warnings(warnings)
-        }
+        Reply { saved, ..Reply::warnings(warnings) }
     }
 }
 
@@ -63,10 +53,7 @@ fn ignore<T>(_: T) -> Reply {
 
 fn lag_warning(lagging: &[v1::ShardLag]) -> Option<String> {
     let lag = lagging.first()?;
-    Some(format!(
-        "saved, but shard {} is not using it yet: {}",
-        lag.shard, lag.why
-    ))
+    Some(format!("saved, but shard {} is not using it yet: {}", lag.shard, lag.why))
 }
 
 type ReadReply = Box<dyn Fn(Bytes) -> Result<Reply, Error> + Send + Sync>;
@@ -133,12 +120,7 @@ impl Steps<'_> {
             Content::Map(titles) => self.save_titles(titles),
             Content::Workspace(settings) => step(
                 rpc::workspaces::Update,
-                request!(
-                    self,
-                    UpdateWorkspaceRequest {
-                        settings: Some(*settings)
-                    }
-                ),
+                request!(self, UpdateWorkspaceRequest { settings: Some(*settings) }),
                 |saved| {
                     let settings = settings::workspace_settings(saved);
                     Reply::saved(Some(Content::Workspace(settings.into())), Vec::new())
@@ -146,12 +128,7 @@ impl Steps<'_> {
             ),
             Content::Identity(settings) => step(
                 rpc::linking::PutSettings,
-                request!(
-                    self,
-                    PutIdentitySettingsRequest {
-                        settings: Some(settings)
-                    }
-                ),
+                request!(self, PutIdentitySettingsRequest { settings: Some(settings) }),
                 |mut saved| {
                     saved.warnings.extend(lag_warning(&saved.lagging));
                     Reply::saved(saved.settings.map(Content::Identity), saved.warnings)
@@ -161,12 +138,7 @@ impl Steps<'_> {
                 settings.revision = state.revision;
                 step(
                     rpc::alerts::PutSettings,
-                    request!(
-                        self,
-                        PutAlertSettingsRequest {
-                            settings: Some(settings)
-                        }
-                    ),
+                    request!(self, PutAlertSettingsRequest { settings: Some(settings) }),
                     |saved| Reply::saved(saved.settings.map(Content::Alerts), Vec::new()),
                 )
             }
@@ -177,12 +149,7 @@ impl Steps<'_> {
                 }
                 step(
                     rpc::journeys::PutEndpoint,
-                    request!(
-                        self,
-                        PutEndpointRequest {
-                            endpoint: Some(*endpoint)
-                        }
-                    ),
+                    request!(self, PutEndpointRequest { endpoint: Some(*endpoint) }),
                     |saved| {
                         let endpoint = saved.endpoint.map(Box::new).map(Content::Endpoint);
                         Reply::saved(endpoint, saved.warnings)
@@ -192,12 +159,7 @@ impl Steps<'_> {
             Content::Hook(hook) => self.save_hook(*hook),
             Content::Stream(settings) => step(
                 rpc::eventstreams::Put,
-                request!(
-                    self,
-                    PutEventStreamRequest {
-                        stream: Some(*settings)
-                    }
-                ),
+                request!(self, PutEventStreamRequest { stream: Some(*settings) }),
                 |saved| {
                     let settings = saved.stream.and_then(|info| info.stream);
                     Reply::saved(settings.map(Box::new).map(Content::Stream), saved.warnings)
@@ -210,21 +172,12 @@ impl Steps<'_> {
     /// Uploads a picture. The dry run gets only its first bytes, because all pictures together may not fit in one request.
     fn save_picture(&self, name: &str, data: Bytes) -> Step {
         let put = |data: Bytes| {
-            let request = request!(
-                self,
-                PutPictureRequest {
-                    name: name.to_owned(),
-                    data,
-                    replace: true
-                }
-            );
+            let request =
+                request!(self, PutPictureRequest { name: name.to_owned(), data, replace: true });
             step(rpc::pictures::Put, request, ignore)
         };
         let sample = Some(put(data.slice(..data.len().min(PICTURE_SAMPLE_BYTES))).request);
-        Step {
-            sample,
-            ..put(data)
-        }
+        Step { sample, ..put(data) }
     }
 
     pub fn save_hook(&self, hook: v1::Hook) -> Step {
@@ -259,14 +212,7 @@ impl Steps<'_> {
             Kind::Journey => self.publish(object, text, state),
             Kind::Template => step(
                 rpc::templates::Put,
-                request!(
-                    self,
-                    PutTemplateRequest {
-                        name,
-                        text,
-                        expected_revision
-                    }
-                ),
+                request!(self, PutTemplateRequest { name, text, expected_revision }),
                 |mut put| {
                     // Drop the warnings about journeys that use this template, since this run may change them too.
                     // `check_templates` repeats the check after all changes.
@@ -277,24 +223,12 @@ impl Steps<'_> {
             ),
             Kind::Audience => step(
                 rpc::audiences::Put,
-                request!(
-                    self,
-                    PutAudienceRequest {
-                        text,
-                        expected_revision
-                    }
-                ),
+                request!(self, PutAudienceRequest { text, expected_revision }),
                 |put| Reply::problems(put.problems),
             ),
             Kind::Dashboard => step(
                 rpc::dashboards::Put,
-                request!(
-                    self,
-                    PutDashboardRequest {
-                        text,
-                        expected_revision
-                    }
-                ),
+                request!(self, PutDashboardRequest { text, expected_revision }),
                 |put| Reply::unless_conflict(put.saved, put.warnings),
             ),
             Kind::Paths => step(
@@ -339,17 +273,8 @@ impl Steps<'_> {
 
     pub fn save_view(&self, name: &str, address: &str, expected_revision: u64) -> Step {
         let (name, address) = (name.to_owned(), address.to_owned());
-        let request = request!(
-            self,
-            PutViewRequest {
-                name,
-                address,
-                expected_revision
-            }
-        );
-        step(rpc::views::Put, request, |put| {
-            Reply::unless_conflict(put.saved, Vec::new())
-        })
+        let request = request!(self, PutViewRequest { name, address, expected_revision });
+        step(rpc::views::Put, request, |put| Reply::unless_conflict(put.saved, Vec::new()))
     }
 
     pub fn change_paths(&self, name: &str, change: DefinitionChange) -> Step {
@@ -362,16 +287,7 @@ impl Steps<'_> {
     pub fn delete(&self, kind: Kind, name: &str) -> Option<Step> {
         macro_rules! delete {
             ($method:path, $request:ident, $field:ident) => {
-                step(
-                    $method,
-                    request!(
-                        self,
-                        $request {
-                            $field: name.to_owned()
-                        }
-                    ),
-                    ignore,
-                )
+                step($method, request!(self, $request { $field: name.to_owned() }), ignore)
             };
         }
         Some(match kind {
@@ -427,13 +343,7 @@ pub(super) fn check_templates(workspace: &str) -> Step {
         ..Default::default()
     };
     step(rpc::templates::List, request, |listed| {
-        Reply::warnings(
-            listed
-                .templates
-                .into_iter()
-                .flat_map(|one| one.journey_warnings)
-                .collect(),
-        )
+        Reply::warnings(listed.templates.into_iter().flat_map(|one| one.journey_warnings).collect())
     })
 }
 
@@ -457,9 +367,5 @@ fn test_failures(tried: v1::TryResponse) -> Reply {
             test_problems.extend(step.failures.iter().map(failed));
         }
     }
-    Reply {
-        problems: errors(tried.problems),
-        test_problems,
-        saved: None,
-    }
+    Reply { problems: errors(tried.problems), test_problems, saved: None }
 }

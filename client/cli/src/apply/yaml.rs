@@ -8,12 +8,7 @@ use std::str::FromStr;
 pub(super) type Parsed<T> = Result<T, v1::Problem>;
 
 pub(super) fn error_at(line: u32, column: u32, message: impl Into<String>) -> v1::Problem {
-    v1::Problem {
-        line,
-        column,
-        message: message.into(),
-        ..Default::default()
-    }
+    v1::Problem { line, column, message: message.into(), ..Default::default() }
 }
 
 fn expected(node: &Node, what: &str) -> v1::Problem {
@@ -58,10 +53,9 @@ pub(super) fn choose(node: &mut Node, workspace: &str) -> Parsed<bool> {
 pub(super) fn text(node: Node) -> Parsed<String> {
     match (&node.kind, &node.plain) {
         (NodeKind::Text(text), _) => Ok(text.clone()),
-        (NodeKind::Map(_), _) => Err(expected(
-            &node,
-            "text (to embed a document, put `|` after the key)",
-        )),
+        (NodeKind::Map(_), _) => {
+            Err(expected(&node, "text (to embed a document, put `|` after the key)"))
+        }
         (NodeKind::Null | NodeKind::List(_), _) | (_, None) => Err(expected(&node, "text")),
         (_, Some(plain)) => Ok(plain.clone()),
     }

@@ -58,14 +58,8 @@ pub(super) async fn run(
             "chains": chains.collect::<Vec<_>>(),
         }));
     } else {
-        let how = if online {
-            "matches the cluster"
-        } else {
-            "is intact"
-        };
-        output.data(format_args!(
-            "{name} {how}: {rows} rows, exported at {exported_at:.0}"
-        ));
+        let how = if online { "matches the cluster" } else { "is intact" };
+        output.data(format_args!("{name} {how}: {rows} rows, exported at {exported_at:.0}"));
     }
     Ok(())
 }
@@ -96,9 +90,7 @@ async fn compare(
                     return Ok(Some(format!("{name} differs from the cluster's")));
                 }
                 None if row.number < last || row.at < settled => {
-                    return Ok(Some(format!(
-                        "{name} is in the cluster but not in the file"
-                    )));
+                    return Ok(Some(format!("{name} is in the cluster but not in the file")));
                 }
                 _ => {}
             }
@@ -107,9 +99,6 @@ async fn compare(
     let now = Timestamp::now().as_microsecond();
     let extra = hashes.into_iter().find(|(_, (_, expires))| *expires > now);
     Ok(extra.map(|((shard, number), _)| {
-        format!(
-            "{} is in the file but not in the cluster",
-            row_name(shard, number)
-        )
+        format!("{} is in the file but not in the cluster", row_name(shard, number))
     }))
 }

@@ -31,11 +31,9 @@ fn operation(batch: &v1::Batch) -> (&'static str, String, Value) {
         Some(Operation::Hold(_)) => plain("hold"),
         Some(Operation::Resume(_)) => plain("resume"),
         Some(Operation::Skip(_)) => ("skip", "skip failed actions".to_owned(), json!({})),
-        Some(Operation::Retry(retry)) => (
-            "retry",
-            "retry failed actions".to_owned(),
-            json!({ "new_key": retry.new_key }),
-        ),
+        Some(Operation::Retry(retry)) => {
+            ("retry", "retry failed actions".to_owned(), json!({ "new_key": retry.new_key }))
+        }
         Some(Operation::Stop(stop)) => (
             "stop",
             (stop.outcome.as_ref()).map_or("stop".to_owned(), |o| format!("stop as {o}")),
@@ -123,10 +121,8 @@ fn selection(batch: &v1::Batch) -> Vec<(&'static str, String)> {
 
 fn to_json(batch: &v1::Batch) -> Value {
     let (counts, (name, _, options)) = (batch.counts.unwrap_or_default(), operation(batch));
-    let filter: serde_json::Map<String, Value> = selection(batch)
-        .into_iter()
-        .map(|(name, value)| (name.to_owned(), value.into()))
-        .collect();
+    let filter: serde_json::Map<String, Value> =
+        selection(batch).into_iter().map(|(name, value)| (name.to_owned(), value.into())).collect();
     let reason = |one: &v1::BatchReason| {
         let outcome = outcome(one.outcome());
         json!({ "outcome": outcome, "reason": one.reason, "count": one.count })
@@ -305,8 +301,7 @@ impl Results {
                 }));
             } else {
                 let customer = show::identifier(customer);
-                self.0
-                    .row([result.execution, customer, outcome, result.reason]);
+                self.0.row([result.execution, customer, outcome, result.reason]);
             }
         }
     }

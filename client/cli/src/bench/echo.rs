@@ -27,10 +27,7 @@ impl Echo {
                     value: "000000000000-00000".into(),
                 }),
                 decision: "1-1-123456".into(),
-                position: Some(v1::Position {
-                    shard: 7,
-                    index: 123_456,
-                }),
+                position: Some(v1::Position { shard: 7, index: 123_456 }),
                 at: 1_800_000_000_000_000,
                 occurred: 1_800_000_000_000_000,
                 parts: vec![v1::ReceiptPart {
@@ -58,9 +55,7 @@ impl echo_server::Echo for Echo {
         &self,
         _: Request<v1::SendRequest>,
     ) -> Result<Response<v1::SendResponse>, Status> {
-        Ok(Response::new(v1::SendResponse {
-            receipt: Some(self.receipt.clone()),
-        }))
+        Ok(Response::new(v1::SendResponse { receipt: Some(self.receipt.clone()) }))
     }
 
     type StreamStream = Pin<Box<dyn Stream<Item = Result<v1::StreamResponse, Status>> + Send>>;
@@ -74,10 +69,7 @@ impl echo_server::Echo for Echo {
             let number = request?.number;
             let result = Some(v1::item_result::Result::Receipt(receipt.clone()));
             Ok(v1::StreamResponse {
-                acks: vec![v1::Ack {
-                    number,
-                    result: Some(v1::ItemResult { result }),
-                }],
+                acks: vec![v1::Ack { number, result: Some(v1::ItemResult { result }) }],
             })
         });
         Ok(Response::new(Box::pin(answers)))
@@ -101,17 +93,12 @@ pub(super) async fn serve(output: &mut Output) -> Result<Exit, CliError> {
 
 /// Binds a free port and returns the future that serves it.
 pub(super) async fn start() -> Result<
-    (
-        std::net::SocketAddr,
-        impl Future<Output = Result<(), CliError>> + Send + use<>,
-    ),
+    (std::net::SocketAddr, impl Future<Output = Result<(), CliError>> + Send + use<>),
     CliError,
 > {
     let failed =
         |e: &dyn std::fmt::Display| CliError::no(format!("cannot run the echo server: {e}"));
-    let listener = tokio::net::TcpListener::bind("127.0.0.1:0")
-        .await
-        .map_err(|e| failed(&e))?;
+    let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.map_err(|e| failed(&e))?;
     let address = listener.local_addr().map_err(|e| failed(&e))?;
     let incoming = tonic::transport::server::TcpIncoming::from(listener).with_nodelay(Some(true));
     let server = tonic::transport::Server::builder()
@@ -120,9 +107,7 @@ pub(super) async fn start() -> Result<
         .add_service(echo_server::EchoServer::new(Echo::new()))
         .serve_with_incoming(incoming);
     Ok((address, async move {
-        server
-            .await
-            .map_err(|e| CliError::no(format!("cannot run the echo server: {e}")))
+        server.await.map_err(|e| CliError::no(format!("cannot run the echo server: {e}")))
     }))
 }
 
@@ -137,19 +122,13 @@ pub(super) struct Child {
 impl Child {
     /// Uses an echo server that is already running.
     pub fn elsewhere(url: &str) -> Child {
-        Child {
-            url: url.to_owned(),
-            pid: None,
-            _process: None,
-        }
+        Child { url: url.to_owned(), pid: None, _process: None }
     }
 
     /// Starts the current executable as an echo server.
     pub async fn start() -> Result<Child, CliError> {
         let failed = |e: &dyn std::fmt::Display| {
-            CliError::no(format!(
-                "cannot start the echo server: {e}; skip it with --no-echo"
-            ))
+            CliError::no(format!("cannot start the echo server: {e}; skip it with --no-echo"))
         };
         let program = std::env::current_exe().map_err(|e| failed(&e))?;
         let mut process = tokio::process::Command::new(program)
@@ -159,23 +138,13 @@ impl Child {
             .kill_on_drop(true)
             .spawn()
             .map_err(|e| failed(&e))?;
-        let output = process
-            .stdout
-            .take()
-            .ok_or_else(|| failed(&"it has no standard output"))?;
+        let output = process.stdout.take().ok_or_else(|| failed(&"it has no standard output"))?;
         let mut url = String::new();
-        BufReader::new(output)
-            .read_line(&mut url)
-            .await
-            .map_err(|e| failed(&e))?;
+        BufReader::new(output).read_line(&mut url).await.map_err(|e| failed(&e))?;
         let url = url.trim().to_owned();
         if url.is_empty() {
             return Err(failed(&"it did not print its address"));
         }
-        Ok(Child {
-            url,
-            pid: process.id(),
-            _process: Some(process),
-        })
+        Ok(Child { url, pid: process.id(), _process: Some(process) })
     }
 }

@@ -50,10 +50,7 @@ pub(super) async fn run(
         bar.finish_and_clear();
     }
     if !args.idle.is_zero() {
-        output.talk(format_args!(
-            "leaving the server idle for {} s",
-            args.idle.as_secs()
-        ));
+        output.talk(format_args!("leaving the server idle for {} s", args.idle.as_secs()));
         tokio::time::sleep(args.idle).await;
     }
     let after = memory(args.server_pid)?;
@@ -85,11 +82,7 @@ pub(super) async fn run(
             ));
         }
     }
-    Ok(if started == args.count as u64 {
-        Exit::Done
-    } else {
-        Exit::No
-    })
+    Ok(if started == args.count as u64 { Exit::Done } else { Exit::No })
 }
 
 /// Starts one connection's share of the executions: every nth, for n connections.

@@ -116,12 +116,7 @@ impl Connections {
             }
             nodes.push((address, channels));
         }
-        Ok(Connections {
-            target,
-            nodes,
-            cluster,
-            next_id: Arc::new(AtomicU64::new(0)),
-        })
+        Ok(Connections { target, nodes, cluster, next_id: Arc::new(AtomicU64::new(0)) })
     }
 
     /// Assigns customers to their current owners. If the owner is unknown, any node will forward the signal.
@@ -277,9 +272,8 @@ impl Connections {
         let of_node = |node: usize| {
             let streams = places.iter().enumerate().filter(|(_, (n, _))| *n == node);
             let streams: Vec<usize> = streams.map(|(place, _)| place).collect();
-            let slots: Vec<usize> = (0..load.in_flight)
-                .filter(|slot| streams.contains(&(slot % count)))
-                .collect();
+            let slots: Vec<usize> =
+                (0..load.in_flight).filter(|slot| streams.contains(&(slot % count))).collect();
             (streams, slots)
         };
         let mut running = JoinSet::new();
@@ -342,12 +336,7 @@ struct Turn {
 impl Turn {
     /// Creates the cycle for virtual client `slot` out of `step` clients. There must be at least one customer.
     fn new(slot: usize, step: usize, customers: usize) -> Turn {
-        Turn {
-            slot: slot % customers,
-            at: slot % customers,
-            step,
-            customers,
-        }
+        Turn { slot: slot % customers, at: slot % customers, step, customers }
     }
 
     fn next(&mut self) -> usize {
@@ -366,10 +355,7 @@ async fn call(
     workspace: &str,
     signal: v1::Signal,
 ) -> Result<(), Status> {
-    let request = v1::SendRequest {
-        workspace: workspace.to_owned(),
-        signal: Some(signal),
-    };
+    let request = v1::SendRequest { workspace: workspace.to_owned(), signal: Some(signal) };
     match target {
         Target::Server => SignalsClient::new(channel).send(request).await.map(drop),
         Target::Echo => EchoClient::new(channel).send(request).await.map(drop),
@@ -388,12 +374,7 @@ mod tests {
         let connections = Connections::open(Target::Echo, &format!("http://{address}"), 2)
             .await
             .expect("the echo is there");
-        for (stream, open) in [
-            (false, None),
-            (true, None),
-            (false, Some(400)),
-            (true, Some(400)),
-        ] {
+        for (stream, open) in [(false, None), (true, None), (false, Some(400)), (true, Some(400))] {
             let load = Load {
                 workspace: "default".to_owned(),
                 run: "r".to_owned(),
@@ -456,12 +437,7 @@ mod tests {
         };
         let enough = load(10, 4);
         let all: Vec<_> = (0..4).map(|slot| of(slot, &enough)).collect();
-        assert_eq!(
-            all.iter()
-                .map(std::collections::BTreeSet::len)
-                .sum::<usize>(),
-            10
-        );
+        assert_eq!(all.iter().map(std::collections::BTreeSet::len).sum::<usize>(), 10);
         let few = load(2, 4);
         assert_eq!(of(3, &few), [1].into());
     }

@@ -22,13 +22,7 @@ pub(super) struct Run {
 
 impl Run {
     pub fn new() -> Run {
-        Run {
-            latencies: histogram(),
-            errors: 0,
-            error: None,
-            elapsed: Duration::ZERO,
-            cpu: None,
-        }
+        Run { latencies: histogram(), errors: 0, error: None, elapsed: Duration::ZERO, cpu: None }
     }
 
     pub fn answered(&mut self, latency: Duration) {
@@ -59,9 +53,7 @@ impl Run {
     /// CPU seconds per 10,000 responses.
     pub fn cpu_per_10k(&self) -> Option<f64> {
         let answers = self.latencies.len();
-        self.cpu
-            .filter(|_| answers > 0)
-            .map(|cpu| cpu * 10_000.0 / answers as f64)
+        self.cpu.filter(|_| answers > 0).map(|cpu| cpu * 10_000.0 / answers as f64)
     }
 }
 
@@ -91,12 +83,7 @@ impl Rounds {
         for run in runs {
             all.merge(run);
         }
-        Rounds {
-            rate: median(&rates),
-            cpu_per_10k: cpus.map(|c| median(&c)),
-            rates,
-            all,
-        }
+        Rounds { rate: median(&rates), cpu_per_10k: cpus.map(|c| median(&c)), rates, all }
     }
 }
 
@@ -116,18 +103,10 @@ pub(super) fn cpu(pid: u32) -> Result<f64, CliError> {
     let text = read(pid, "stat")?;
     // The name in parentheses may contain spaces, so count from its end. utime and stime are fields 14 and 15.
     let fields = text.rsplit_once(')').map_or("", |(_, rest)| rest);
-    let ticks = |place: usize| {
-        fields
-            .split_ascii_whitespace()
-            .nth(place - 3)?
-            .parse::<f64>()
-            .ok()
-    };
+    let ticks = |place: usize| fields.split_ascii_whitespace().nth(place - 3)?.parse::<f64>().ok();
     match (ticks(14), ticks(15)) {
         (Some(user), Some(system)) => Ok((user + system) / TICKS),
-        _ => Err(CliError::no(format!(
-            "/proc/{pid}/stat has an unexpected format"
-        ))),
+        _ => Err(CliError::no(format!("/proc/{pid}/stat has an unexpected format"))),
     }
 }
 
@@ -135,19 +114,15 @@ pub(super) fn cpu(pid: u32) -> Result<f64, CliError> {
 pub(super) fn memory(pid: u32) -> Result<u64, CliError> {
     let text = read(pid, "status")?;
     let line = text.lines().find_map(|l| l.strip_prefix("VmRSS:"));
-    let kib = line
-        .and_then(|l| l.trim().strip_suffix("kB"))
-        .and_then(|n| n.trim().parse::<u64>().ok());
+    let kib =
+        line.and_then(|l| l.trim().strip_suffix("kB")).and_then(|n| n.trim().parse::<u64>().ok());
     kib.map(|k| k * 1_024)
         .ok_or_else(|| CliError::no(format!("/proc/{pid}/status has an unexpected format")))
 }
 
 fn read(pid: u32, file: &str) -> Result<String, CliError> {
-    std::fs::read_to_string(format!("/proc/{pid}/{file}")).map_err(|e| {
-        CliError::no(format!(
-            "cannot inspect process {pid}: {e}; check --server-pid"
-        ))
-    })
+    std::fs::read_to_string(format!("/proc/{pid}/{file}"))
+        .map_err(|e| CliError::no(format!("cannot inspect process {pid}: {e}; check --server-pid")))
 }
 
 #[cfg(test)]
@@ -157,12 +132,7 @@ mod tests {
     #[test]
     fn medians() {
         assert_eq!(
-            [
-                median(&[]),
-                median(&[3.0]),
-                median(&[9.0, 1.0, 5.0]),
-                median(&[4.0, 1.0])
-            ],
+            [median(&[]), median(&[3.0]), median(&[9.0, 1.0, 5.0]), median(&[4.0, 1.0])],
             [0.0, 3.0, 5.0, 2.5]
         );
     }

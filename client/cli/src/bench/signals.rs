@@ -47,10 +47,9 @@ pub(super) async fn run(
     start_customers(&client, &load, output).await?;
     let server = Connections::of_cluster(&client, args.connections).await?;
     let yardstick = match &echo {
-        Some(child) => Some((
-            Connections::open(Target::Echo, &child.url, args.connections).await?,
-            child.pid,
-        )),
+        Some(child) => {
+            Some((Connections::open(Target::Echo, &child.url, args.connections).await?, child.pid))
+        }
         None => None,
     };
     let mut all = Vec::new();
@@ -59,10 +58,7 @@ pub(super) async fn run(
         None => args.in_flight.iter().map(|n| Some(*n)).collect(),
     };
     for in_flight in counts {
-        let load = Load {
-            in_flight: in_flight.unwrap_or(args.connections),
-            ..load.clone()
-        };
+        let load = Load { in_flight: in_flight.unwrap_or(args.connections), ..load.clone() };
         let name = named(in_flight);
         let (mut echo_runs, mut server_runs) = (Vec::new(), Vec::new());
         for round in 1..=args.rounds {
@@ -71,8 +67,7 @@ pub(super) async fn run(
             }
             server_runs.push(one(&server, &load, args.server_pid).await?);
             let last = |runs: &[Run]| {
-                runs.last()
-                    .map_or_else(|| "-".to_owned(), |r| show::decimal(r.rate(), 0))
+                runs.last().map_or_else(|| "-".to_owned(), |r| show::decimal(r.rate(), 0))
             };
             output.talk(format_args!(
                 "{name} in flight, round {round} of {}: echo {} and server {} signals per second",
@@ -82,11 +77,7 @@ pub(super) async fn run(
             ));
         }
         let echo = (!echo_runs.is_empty()).then(|| Rounds::of(echo_runs));
-        all.push(Measured {
-            in_flight,
-            echo,
-            server: Rounds::of(server_runs),
-        });
+        all.push(Measured { in_flight, echo, server: Rounds::of(server_runs) });
     }
     let errors: u64 = all.iter().map(|m| m.server.all.errors).sum();
     if output.json() {
@@ -148,10 +139,7 @@ async fn start_customers(
             Outcome::Refused(error) | Outcome::Unknown(error) => return Err(CliError::from(error)),
         }
     }
-    output.talk(format_args!(
-        "{} customers started",
-        show::count(load.customers as u64)
-    ));
+    output.talk(format_args!("{} customers started", show::count(load.customers as u64)));
     Ok(())
 }
 
@@ -170,16 +158,11 @@ fn table(all: &[Measured]) -> String {
         ("errors", Align::Right),
     ]);
     for measured in all {
-        for (name, rounds) in [
-            ("echo", measured.echo.as_ref()),
-            ("server", Some(&measured.server)),
-        ] {
+        for (name, rounds) in [("echo", measured.echo.as_ref()), ("server", Some(&measured.server))]
+        {
             let Some(rounds) = rounds else { continue };
             let at = |quantile: f64| {
-                show::decimal(
-                    rounds.all.latencies.value_at_quantile(quantile) as f64 / 1e3,
-                    3,
-                )
+                show::decimal(rounds.all.latencies.value_at_quantile(quantile) as f64 / 1e3, 3)
             };
             let ratio = measured
                 .echo

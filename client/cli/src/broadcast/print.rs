@@ -11,11 +11,7 @@ pub(super) fn state(broadcast: &v1::Broadcast) -> String {
 }
 
 fn recipients(content: &v1::BroadcastContent) -> String {
-    let audience = if content.everyone {
-        "everyone"
-    } else {
-        content.audience.as_str()
-    };
+    let audience = if content.everyone { "everyone" } else { content.audience.as_str() };
     match content.resend_of.as_str() {
         "" => audience.to_owned(),
         original => format!("{audience}, if they did not open {original}"),
@@ -77,10 +73,7 @@ pub(super) fn broadcast(broadcast: &v1::Broadcast, output: &mut Output) {
     let (zone, ceiling) = (&broadcast.time_zone, show::count(broadcast.at_most));
     row("state", state(broadcast));
     row("note", broadcast.note.clone());
-    row(
-        "audience",
-        format!("{} (at most {ceiling})", recipients(&content)),
-    );
+    row("audience", format!("{} (at most {ceiling})", recipients(&content)));
     row("excluded", content.exclude.join(", "));
     row("template", content.template);
     row("topic", content.topic);
@@ -88,10 +81,7 @@ pub(super) fn broadcast(broadcast: &v1::Broadcast, output: &mut Output) {
         row("shared addresses", "one email each".to_owned());
     }
     if content.local {
-        row(
-            "local time",
-            format!("{} (by default in {zone})", content.at),
-        );
+        row("local time", format!("{} (by default in {zone})", content.at));
     }
     row("start", show::time(Some(broadcast.starts_at)));
     row("created by", broadcast.actor.clone());
@@ -150,11 +140,7 @@ pub(super) fn list(broadcasts: &[v1::Broadcast], output: &mut Output) {
         table.row([
             broadcast.name.clone(),
             state(broadcast),
-            broadcast
-                .content
-                .as_ref()
-                .map(recipients)
-                .unwrap_or_default(),
+            broadcast.content.as_ref().map(recipients).unwrap_or_default(),
             show::time(Some(broadcast.starts_at)),
             broadcast.listed.map(show::count).unwrap_or_default(),
             count(counts.sent),

@@ -80,9 +80,7 @@ pub(super) async fn accept(
         definitions.extend(changed.into_iter().filter(|one| one.waiting));
     }
 
-    let accepted = client
-        .cluster_accept_restored(definitions, args.by.name())
-        .await?;
+    let accepted = client.cluster_accept_restored(definitions, args.by.name()).await?;
     if output.json() {
         output.value(&json!({ "accepted": changed_json(&accepted) }));
     } else if accepted.is_empty() {

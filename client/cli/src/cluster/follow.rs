@@ -22,11 +22,7 @@ impl Follower<'_> {
     fn new(client: &Client) -> Follower<'_> {
         let mut ticks = tokio::time::interval(EVERY);
         ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
-        Follower {
-            client,
-            ticks,
-            silent_since: None,
-        }
+        Follower { client, ticks, silent_since: None }
     }
 
     async fn next(&mut self, output: &mut Output) -> Result<v1::ClusterStatus, CliError> {
@@ -127,9 +123,5 @@ pub(super) async fn change(
     if output.json() {
         output.value(&serde_json::json!({ "change": json::change(&change) }));
     }
-    Ok(if change.state == i32::from(v1::ChangeState::Done) {
-        Exit::Done
-    } else {
-        Exit::No
-    })
+    Ok(if change.state == i32::from(v1::ChangeState::Done) { Exit::Done } else { Exit::No })
 }

@@ -17,12 +17,7 @@ pub(super) fn verdict(status: &v1::ClusterStatus) -> &'static str {
     let judges = status.nodes.iter().any(|node| !node.program.is_empty());
     match status.problems.iter().map(v1::HealthProblem::level).max() {
         None if !judges && status.shards.iter().any(|s| s.owner == 0) => "unavailable",
-        None if !judges
-            && status
-                .shards
-                .iter()
-                .any(|s| !text::troubles(status, s).is_empty()) =>
-        {
+        None if !judges && status.shards.iter().any(|s| !text::troubles(status, s).is_empty()) => {
             "degraded"
         }
         None | Some(HealthLevel::Notice) => "well",
@@ -50,13 +45,10 @@ pub(super) fn lines(status: &v1::ClusterStatus) -> String {
         .problems
         .iter()
         .map(|p| format!("\n{}: {}\n  {}", level(p.level()), p.text, p.advice));
-    let backup = status.last_backup.iter().map(|b| {
-        format!(
-            "\nlast backup: {} in {}",
-            b.id.escape_debug(),
-            b.place.escape_debug()
-        )
-    });
+    let backup = status
+        .last_backup
+        .iter()
+        .map(|b| format!("\nlast backup: {} in {}", b.id.escape_debug(), b.place.escape_debug()));
     let level = match status.feature_level {
         0 => None,
         level if status.upgrade_pending => Some(format!(
@@ -65,11 +57,7 @@ pub(super) fn lines(status: &v1::ClusterStatus) -> String {
         )),
         level => Some(format!("\nfeature level {level}")),
     };
-    problems
-        .chain(relay(status))
-        .chain(backup)
-        .chain(level)
-        .collect()
+    problems.chain(relay(status)).chain(backup).chain(level).collect()
 }
 
 /// The email totals of the reachable nodes since they started.

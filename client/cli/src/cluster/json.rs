@@ -12,20 +12,12 @@ fn since(us: i64) -> Value {
 
 /// An empty string becomes null.
 fn word(text: &str) -> Value {
-    if text.is_empty() {
-        Value::Null
-    } else {
-        text.into()
-    }
+    if text.is_empty() { Value::Null } else { text.into() }
 }
 
 /// Converts a node ID or version to JSON, with null for 0.
 fn number(number: u64) -> Value {
-    if number == 0 {
-        Value::Null
-    } else {
-        number.into()
-    }
+    if number == 0 { Value::Null } else { number.into() }
 }
 
 pub(super) fn status(status: &v1::ClusterStatus) -> Value {

@@ -43,9 +43,7 @@ async fn stored_key(
             found.identifiers.into_iter().next()
         }
         Subject::Execution(id) => {
-            let found = client
-                .get(&ExecutionRef::Id(id.to_string()), Read::default())
-                .await?;
+            let found = client.get(&ExecutionRef::Id(id.to_string()), Read::default()).await?;
             found.execution.and_then(|execution| execution.customer)
         }
     })
@@ -65,9 +63,8 @@ pub(super) async fn run(
         }
         // Continue without the lookup: locating a customer is most useful when their shard is down.
         Err(error) => {
-            output.talk(format_args!(
-                "the lookup failed, so this ignores links and merges: {error}"
-            ));
+            output
+                .talk(format_args!("the lookup failed, so this ignores links and merges: {error}"));
             (None, None)
         }
     };
@@ -82,11 +79,7 @@ pub(super) async fn run(
     let shard = shard
         .ok_or_else(|| CliError::no("the cluster has no shards yet; run `sojourn cluster init`"))?;
     // The voters are unknown while none of them responds.
-    let replicas = if shard.voters.is_empty() {
-        &shard.layout
-    } else {
-        &shard.voters
-    };
+    let replicas = if shard.voters.is_empty() { &shard.layout } else { &shard.voters };
     if output.json() {
         output.value(&serde_json::json!({
             "customer": crate::json::identifier(key.map(|key| key.wire()).as_ref()), "exists": exists,

@@ -38,9 +38,7 @@ fn find(nodes: &[NodeStatus], name: &str) -> Result<u64, String> {
     let ids = Vec::from_iter(all.filter(|node| node.name == name).map(|node| node.id));
     match ids[..] {
         [id] => Ok(id),
-        [] => Err(format!(
-            "no node is named {name:?}; list them with `sojourn cluster nodes`"
-        )),
+        [] => Err(format!("no node is named {name:?}; list them with `sojourn cluster nodes`")),
         _ => Err(format!(
             "several nodes are named {name:?}; use one of the IDs {ids:?}, as shown by `sojourn cluster nodes`"
         )),
@@ -56,11 +54,7 @@ mod tests {
     fn a_name_must_match_exactly_one_node() {
         let nodes =
             [(1, "machine-1"), (4, "machine-1"), (5, "machine-4")].map(|(id, name)| NodeStatus {
-                info: Some(NodeInfo {
-                    id,
-                    name: name.to_owned(),
-                    ..Default::default()
-                }),
+                info: Some(NodeInfo { id, name: name.to_owned(), ..Default::default() }),
                 ..Default::default()
             });
         assert_eq!(find(&nodes, "machine-4"), Ok(5));

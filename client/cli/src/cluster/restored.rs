@@ -49,13 +49,9 @@ pub fn restored_consent(restore: &v1::RestoreInfo, now: i64) -> Result<String, S
     } else if now - until > FRESH_FOR {
         "the record of them ends there, which is expected only if the original cluster stopped at that time".to_owned()
     } else {
-        return Ok(format!(
-            "opt-outs and suppressions are complete up to {time:.0}"
-        ));
+        return Ok(format!("opt-outs and suppressions are complete up to {time:.0}"));
     };
-    Err(format!(
-        "opt-outs and suppressions since {time:.0} may be lost: {why}"
-    ))
+    Err(format!("opt-outs and suppressions since {time:.0} may be lost: {why}"))
 }
 
 /// Reports the messages that are about to be sent, and asks whether to hold them.
@@ -83,9 +79,7 @@ pub(super) async fn begin(
         }
         Err(error) if error.is_retryable() => return Err(error.into()),
         // A caller may be allowed to start the restored cluster but not to read its status.
-        Err(error) => Some(Err(format!(
-            "cannot tell whether opt-outs were lost: {error}"
-        ))),
+        Err(error) => Some(Err(format!("cannot tell whether opt-outs were lost: {error}"))),
     };
     let may_ask =
         consent.is_some() && !args.yes && !args.hold && !output.json() && output.terminal();
@@ -139,31 +133,19 @@ pub(super) async fn begin(
 /// The problems that describe something paused.
 fn paused(status: &v1::ClusterStatus) -> impl Iterator<Item = &v1::HealthProblem> {
     const KINDS: [&str; 3] = ["suspended", "sending_paused", "paused_after_restore"];
-    status
-        .problems
-        .iter()
-        .filter(|problem| KINDS.contains(&problem.kind.as_str()))
+    status.problems.iter().filter(|problem| KINDS.contains(&problem.kind.as_str()))
 }
 
 fn lost(restore: &v1::RestoreInfo) -> Vec<String> {
-    let (since, until) = (
-        show::time(Some(restore.at)),
-        show::time(Some(restore.consent_until.max(restore.at))),
-    );
+    let (since, until) =
+        (show::time(Some(restore.at)), show::time(Some(restore.consent_until.max(restore.at))));
     let mut lost = vec![
         format!("signals since {since}, until your applications resend them"),
         "the record of messages sent since then, so journeys may repeat them".to_owned(),
         "later changes to journeys, templates, audiences, settings and passwords".to_owned(),
         format!("opt-outs, suppressions, pauses, broadcasts and revocations after {until}"),
     ];
-    lost.extend(
-        restore
-            .consent_gaps
-            .iter()
-            .chain(&restore.lacks)
-            .chain(&restore.lost)
-            .cloned(),
-    );
+    lost.extend(restore.consent_gaps.iter().chain(&restore.lacks).chain(&restore.lost).cloned());
     lost
 }
 
@@ -175,24 +157,15 @@ fn relays(status: &v1::ClusterStatus) -> Vec<String> {
 }
 
 fn report(status: &v1::ClusterStatus, restore: &v1::RestoreInfo) -> String {
-    let mut text = format!(
-        "restored from {}, as of {}",
-        restore.source,
-        show::time(Some(restore.at))
-    );
+    let mut text =
+        format!("restored from {}, as of {}", restore.source, show::time(Some(restore.at)));
     let pauses = paused(status).map(|problem| format!("{}\n    {}", problem.text, problem.advice));
     for (heading, lines) in [
         ("kept from after the backup", restore.carried.clone()),
-        (
-            "set back to the backup",
-            restore.changed.iter().map(changed_text).collect(),
-        ),
+        ("set back to the backup", restore.changed.iter().map(changed_text).collect()),
         ("possibly lost", lost(restore)),
         ("paused", pauses.collect()),
-        (
-            "email relay (for a rehearsal, set `email.relay` to a test relay)",
-            relays(status),
-        ),
+        ("email relay (for a rehearsal, set `email.relay` to a test relay)", relays(status)),
     ] {
         if !lines.is_empty() {
             text += &format!("\n\n{heading}:\n  {}", lines.join("\n  "));
@@ -242,11 +215,7 @@ pub(super) async fn release(
         output.value(&serde_json::json!({ "released": released }));
         return Ok(());
     }
-    output.talk(if released {
-        "the hold has ended"
-    } else {
-        "the cluster was not held"
-    });
+    output.talk(if released { "the hold has ended" } else { "the cluster was not held" });
     let status = client.cluster_status().await.map_err(CliError::reading)?;
     for problem in paused(&status) {
         output.talk(format_args!("{}\n  {}", problem.text, problem.advice));
@@ -260,10 +229,7 @@ mod tests {
 
     #[test]
     fn a_whole_log_needs_a_warning_once_it_is_old() {
-        let restore = v1::RestoreInfo {
-            consent_until: 60_000_000,
-            ..Default::default()
-        };
+        let restore = v1::RestoreInfo { consent_until: 60_000_000, ..Default::default() };
         assert!(restored_consent(&restore, 90_000_000).is_ok());
         let warning = restored_consent(&restore, 3_600_000_000).unwrap_err();
         assert!(warning.contains("since 1970-01-01T00:01:00Z may be lost"));

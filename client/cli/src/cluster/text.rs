@@ -25,11 +25,7 @@ fn list(nodes: &[u64]) -> String {
 
 /// Formats a node with its name, or returns `none` if its ID is 0.
 pub(super) fn node_or(names: &NodeNames, node: u64, none: &str) -> String {
-    if node == 0 {
-        none.to_owned()
-    } else {
-        names.node(node)
-    }
+    if node == 0 { none.to_owned() } else { names.node(node) }
 }
 
 /// A table cell for a text that may be empty.
@@ -94,10 +90,8 @@ fn replica_troubles(status: &v1::ClusterStatus, shard: &v1::ShardStatus) -> Vec<
     let names = NodeNames::of(status);
     for node in counted {
         let label = names.node(*node);
-        let reachable = status
-            .nodes
-            .iter()
-            .find(|n| n.info.as_ref().is_some_and(|i| i.id == *node));
+        let reachable =
+            status.nodes.iter().find(|n| n.info.as_ref().is_some_and(|i| i.id == *node));
         match shard.replicas.iter().find(|r| r.node == *node) {
             Some(replica) if replica.role == "closed" && replica.why.is_empty() => {
                 missing.push(format!("closed on {label}"));
@@ -130,11 +124,7 @@ pub(super) fn status(status: &v1::ClusterStatus) -> String {
         status.cluster,
         whose(status),
         status.layout,
-        node_or(
-            &NodeNames::of(status),
-            status.catalog_owner,
-            "no known node"
-        ),
+        node_or(&NodeNames::of(status), status.catalog_owner, "no known node"),
         show::count(status.catalog_position),
         list(&status.catalog_voters),
         nodes(status, false)
@@ -264,11 +254,7 @@ pub(super) fn shards(status: &v1::ClusterStatus) -> Table {
     for shard in &status.shards {
         let head = vec![
             shard.shard.to_string(),
-            if shard.owner == 0 {
-                "-".to_owned()
-            } else {
-                shard.owner.to_string()
-            },
+            if shard.owner == 0 { "-".to_owned() } else { shard.owner.to_string() },
             shard.term.to_string(),
             list(&shard.layout),
             list(&shard.voters),
@@ -282,16 +268,8 @@ pub(super) fn shards(status: &v1::ClusterStatus) -> Table {
             continue;
         }
         for (place, replica) in shard.replicas.iter().enumerate() {
-            let mut row = if place == 0 {
-                head.clone()
-            } else {
-                vec![String::new(); head.len()]
-            };
-            let whole = if replica.history_whole {
-                "whole"
-            } else {
-                "behind"
-            };
+            let mut row = if place == 0 { head.clone() } else { vec![String::new(); head.len()] };
+            let whole = if replica.history_whole { "whole" } else { "behind" };
             row.extend([
                 replica.node.to_string(),
                 replica.role.clone(),
@@ -299,11 +277,7 @@ pub(super) fn shards(status: &v1::ClusterStatus) -> Table {
                 replica.last.to_string(),
                 replica.catalog.to_string(),
                 whole.to_owned(),
-                if place == 0 {
-                    trouble.clone()
-                } else {
-                    String::new()
-                },
+                if place == 0 { trouble.clone() } else { String::new() },
             ]);
             table.row(row);
         }
@@ -348,11 +322,7 @@ pub(super) fn change(change: &v1::Change) -> String {
     let times = if change.ended_at == 0 {
         format!("begun {}", second(change.begun_at))
     } else {
-        format!(
-            "started {}, ended {}",
-            second(change.begun_at),
-            second(change.ended_at)
-        )
+        format!("started {}, ended {}", second(change.begun_at), second(change.ended_at))
     };
     text.push_str(&format!("\n  {times}"));
     if !change.note.is_empty() {
@@ -378,12 +348,8 @@ fn step(step: &v1::StepStatus) -> String {
 
 /// A change's progress, in one line.
 pub(super) fn progress(change: &v1::Change) -> String {
-    let mut text = format!(
-        "{}: {} of {} moves done",
-        change_state(change.state),
-        change.moved,
-        change.moves
-    );
+    let mut text =
+        format!("{}: {} of {} moves done", change_state(change.state), change.moved, change.moves);
     if !change.note.is_empty() {
         text.push_str(&format!("; {}", change.note));
     }
@@ -405,12 +371,7 @@ pub(super) fn plan(plan: &v1::PlanResponse, names: &NodeNames) -> String {
         ("voters afterwards", Align::Left),
     ]);
     for m in &plan.moves {
-        moves.row([
-            m.shard.to_string(),
-            list(&m.add),
-            list(&m.remove),
-            list(&m.voters),
-        ]);
+        moves.row([m.shard.to_string(), list(&m.add), list(&m.remove), list(&m.voters)]);
     }
     let mut loads = Table::new(&[
         ("node", Align::Right),
@@ -420,18 +381,9 @@ pub(super) fn plan(plan: &v1::PlanResponse, names: &NodeNames) -> String {
         ("replicas", Align::Right),
         ("afterwards", Align::Right),
     ]);
-    let ids: BTreeSet<u64> = plan
-        .before
-        .iter()
-        .chain(&plan.after)
-        .map(|l| l.node)
-        .collect();
+    let ids: BTreeSet<u64> = plan.before.iter().chain(&plan.after).map(|l| l.node).collect();
     let of = |loads: &[v1::NodeLoad], id: u64| {
-        loads
-            .iter()
-            .find(|l| l.node == id)
-            .copied()
-            .unwrap_or_default()
+        loads.iter().find(|l| l.node == id).copied().unwrap_or_default()
     };
     for id in ids {
         let (before, after) = (of(&plan.before, id), of(&plan.after, id));
@@ -485,9 +437,7 @@ pub(super) fn verify(answer: &v1::VerifyResponse, names: &NodeNames) -> Table {
     for shard in &answer.shards {
         let head = [
             shard.shard.to_string(),
-            shard
-                .at
-                .map_or_else(|| "-".to_owned(), |at| at.index.to_string()),
+            shard.at.map_or_else(|| "-".to_owned(), |at| at.index.to_string()),
             word(shard).to_owned(),
         ];
         if shard.replicas.is_empty() {
@@ -495,22 +445,14 @@ pub(super) fn verify(answer: &v1::VerifyResponse, names: &NodeNames) -> Table {
             continue;
         }
         for (place, replica) in shard.replicas.iter().enumerate() {
-            let first = if place == 0 {
-                head.clone()
-            } else {
-                Default::default()
-            };
+            let first = if place == 0 { head.clone() } else { Default::default() };
             let hash = if replica.hash.is_empty() {
                 format!("none: {}", replica.why)
             } else {
                 replica.hash.clone()
             };
             let name = dash(names.name(replica.node));
-            table.row(
-                first
-                    .into_iter()
-                    .chain([replica.node.to_string(), name, hash]),
-            );
+            table.row(first.into_iter().chain([replica.node.to_string(), name, hash]));
         }
     }
     table
@@ -518,12 +460,8 @@ pub(super) fn verify(answer: &v1::VerifyResponse, names: &NodeNames) -> Table {
 
 /// Whether a shard's replicas agree. A replica that did not respond does not count as differing.
 fn word(shard: &v1::ShardVerdict) -> &'static str {
-    let hashes: BTreeSet<&str> = shard
-        .replicas
-        .iter()
-        .map(|r| r.hash.as_str())
-        .filter(|h| !h.is_empty())
-        .collect();
+    let hashes: BTreeSet<&str> =
+        shard.replicas.iter().map(|r| r.hash.as_str()).filter(|h| !h.is_empty()).collect();
     if shard.equal {
         "equal"
     } else if hashes.len() > 1 {
@@ -539,11 +477,7 @@ pub(super) fn verdict(answer: &v1::VerifyResponse) -> String {
     if answer.equal {
         return format!("equal: every replica of {total} shards");
     }
-    let differ = answer
-        .shards
-        .iter()
-        .filter(|s| word(s) == "DIFFERENT")
-        .count();
+    let differ = answer.shards.iter().filter(|s| word(s) == "DIFFERENT").count();
     let silent = answer.shards.iter().filter(|s| !s.equal).count() - differ;
     format!(
         "NOT equal: of {total} shards, {differ} differ and {silent} have replicas that did not respond"
@@ -562,10 +496,7 @@ pub(super) fn differences(old: &v1::ClusterStatus, new: &v1::ClusterStatus) -> V
         ));
     }
     if old.catalog_voters != new.catalog_voters {
-        lines.push(format!(
-            "the catalog's voters are {}",
-            list(&new.catalog_voters)
-        ));
+        lines.push(format!("the catalog's voters are {}", list(&new.catalog_voters)));
     }
     if old.layout != new.layout {
         lines.push(format!("layout {}", new.layout));
@@ -575,28 +506,17 @@ pub(super) fn differences(old: &v1::ClusterStatus, new: &v1::ClusterStatus) -> V
     for node in &new.nodes {
         let before = old.nodes.iter().find(|n| id(n) == id(node));
         if before.map(state) != Some(state(node)) {
-            lines.push(format!(
-                "{} is {}",
-                names.node(id(node)),
-                node_state(state(node))
-            ));
+            lines.push(format!("{} is {}", names.node(id(node)), node_state(state(node))));
         }
         if before.is_some_and(|n| n.reachable != node.reachable)
             || before.is_none() && !node.reachable
         {
-            lines.push(format!(
-                "{} reachable: {}",
-                names.node(id(node)),
-                reach(node)
-            ));
+            lines.push(format!("{} reachable: {}", names.node(id(node)), reach(node)));
         }
     }
     for node in &old.nodes {
         if !new.nodes.iter().any(|n| id(n) == id(node)) {
-            lines.push(format!(
-                "{} is no longer in the catalog",
-                old_names.node(id(node))
-            ));
+            lines.push(format!("{} is no longer in the catalog", old_names.node(id(node))));
         }
     }
     for shard in &new.shards {

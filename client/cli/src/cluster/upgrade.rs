@@ -82,11 +82,7 @@ async fn check(client: &Client, output: &mut Output) -> Result<Exit, CliError> {
             next_step(&report, &names)
         ));
     }
-    Ok(if report.is_ready() {
-        Exit::Done
-    } else {
-        Exit::No
-    })
+    Ok(if report.is_ready() { Exit::Done } else { Exit::No })
 }
 
 fn word(result: CheckResult) -> &'static str {

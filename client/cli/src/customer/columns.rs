@@ -46,16 +46,11 @@ pub(super) fn table(columns: &[v1::AudienceColumn], consent: &[v1::ConsentColumn
 }
 
 pub(super) fn is_consent(column: &v1::AudienceColumn, consent: &[v1::ConsentColumn]) -> bool {
-    consent
-        .iter()
-        .any(|c| c.applied && c.name == column.heading)
+    consent.iter().any(|c| c.applied && c.name == column.heading)
 }
 
 pub(super) fn to_json(columns: &[v1::AudienceColumn]) -> Value {
-    columns
-        .iter()
-        .map(|c| json!({ "heading": c.heading, "use": usage(c) }))
-        .collect()
+    columns.iter().map(|c| json!({ "heading": c.heading, "use": usage(c) })).collect()
 }
 
 /// Applies one `--column`.

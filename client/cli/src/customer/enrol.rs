@@ -92,11 +92,7 @@ pub(super) async fn run(
     let mut request = v1::EnrolRequest {
         journey: args.journey.clone(),
         r#type: args.kind.clone().unwrap_or_default(),
-        data: data
-            .as_ref()
-            .map(Value::to_string)
-            .unwrap_or_default()
-            .into(),
+        data: data.as_ref().map(Value::to_string).unwrap_or_default().into(),
         dry_run: true,
         again: args.again,
         ..v1::EnrolRequest::default()
@@ -139,11 +135,7 @@ pub(super) async fn run(
         let text = "the server could not process everyone; it is safe to run the command again";
         return Err(CliError::new(Exit::Unknown, text));
     }
-    Ok(if summary.rejected.is_empty() {
-        Exit::Done
-    } else {
-        Exit::No
-    })
+    Ok(if summary.rejected.is_empty() { Exit::Done } else { Exit::No })
 }
 
 /// Returns the number of rows with opt-outs that were not recorded before.
@@ -156,10 +148,8 @@ async fn record_opt_outs(
     let mut count = 0;
     for batch in customers.chunks(BATCH) {
         let results = import::submit(client, batch, dry_run).await?;
-        count += results
-            .iter()
-            .filter(|r| r.unsubscribed || !r.suppressed.is_empty())
-            .count() as u64;
+        count +=
+            results.iter().filter(|r| r.unsubscribed || !r.suppressed.is_empty()).count() as u64;
     }
     Ok(count)
 }
@@ -174,10 +164,7 @@ async fn read(
     // An older server would silently ignore these options.
     if args.record_opt_outs
         || args.sheet.is_some()
-        || args
-            .column
-            .iter()
-            .any(|flag| flag.ends_with(":date") && flag.matches(':').count() > 1)
+        || args.column.iter().any(|flag| flag.ends_with(":date") && flag.matches(':').count() > 1)
     {
         let checked = client.require_feature(
             Feature::CustomerImport,
@@ -197,12 +184,7 @@ async fn read(
         encoding: args.encoding.clone().unwrap_or_default(),
         consent: args.consent.consent.clone(),
         page_size: 1,
-        file_name: args
-            .file
-            .file_name()
-            .unwrap_or_default()
-            .to_string_lossy()
-            .into_owned(),
+        file_name: args.file.file_name().unwrap_or_default().to_string_lossy().into_owned(),
         sheet: args.sheet.clone().unwrap_or_default(),
         ..v1::ReadAudienceRequest::default()
     };
@@ -219,15 +201,8 @@ async fn read(
     for note in &file.notes {
         output.talk(format_args!("note: {note}"));
     }
-    if file
-        .consent_columns
-        .iter()
-        .any(|column| !column.question.is_empty())
-    {
-        return Err(CliError::usage(format!(
-            "{path}: nobody was enrolled: {}",
-            file.problem
-        )));
+    if file.consent_columns.iter().any(|column| !column.question.is_empty()) {
+        return Err(CliError::usage(format!("{path}: nobody was enrolled: {}", file.problem)));
     }
     if !file.problem.is_empty() {
         let text = format!("{path}: {} (see --column)", file.problem);
@@ -235,10 +210,7 @@ async fn read(
     }
     // An older server ignores `--consent`, and would contact the people whom it is meant to exclude.
     if file.consent_columns.is_empty()
-        && request
-            .consent
-            .iter()
-            .any(|answer| !answer.ends_with("ignore"))
+        && request.consent.iter().any(|answer| !answer.ends_with("ignore"))
     {
         return Err(CliError::no(
             "this server does not support --consent; upgrade it, or remove those rows from the file",
@@ -323,10 +295,7 @@ impl Summary {
         );
         if self.opt_outs > 0 {
             let verb = if planned { "to record" } else { "recorded" };
-            text += &format!(
-                "\nopt-outs and bounces {verb}: {}",
-                show::count(self.opt_outs)
-            );
+            text += &format!("\nopt-outs and bounces {verb}: {}", show::count(self.opt_outs));
         }
         for (journey, count) in &self.other_journeys {
             let count = show::count(*count);
@@ -337,11 +306,8 @@ impl Summary {
     }
 
     fn rejected_table(&self) -> Table {
-        let mut table = Table::new(&[
-            ("line", Align::Right),
-            ("person", Align::Left),
-            ("reason", Align::Left),
-        ]);
+        let mut table =
+            Table::new(&[("line", Align::Right), ("person", Align::Left), ("reason", Align::Left)]);
         for (line, key, reason) in self.rejected.iter().take(REJECTED_SHOWN) {
             table.row([line.to_string(), key.clone(), reason.clone()]);
         }

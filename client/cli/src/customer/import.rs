@@ -82,10 +82,7 @@ pub(super) async fn run(
     args: &ImportArgs,
     output: &mut Output,
 ) -> Result<Exit, CliError> {
-    let rejected = args
-        .rejected
-        .as_ref()
-        .and_then(|path| path.canonicalize().ok());
+    let rejected = args.rejected.as_ref().and_then(|path| path.canonicalize().ok());
     if rejected.is_some() && rejected == args.file.canonicalize().ok() {
         return Err(CliError::usage(
             "--rejected would overwrite the file being imported; choose another name",
@@ -102,9 +99,7 @@ pub(super) async fn run(
             Some(true) => is_preview = false,
             Some(false) => return Err(CliError::no("nothing was imported")),
             None => {
-                return Err(CliError::usage(
-                    "nothing was imported; add --yes to confirm",
-                ));
+                return Err(CliError::usage("nothing was imported; add --yes to confirm"));
             }
         }
         summary = pass(client, &list, args, false, output).await?;
@@ -119,11 +114,7 @@ pub(super) async fn run(
     } else {
         output.data(summary.text(is_preview));
     }
-    Ok(if summary.rejected.count == 0 {
-        Exit::Done
-    } else {
-        Exit::No
-    })
+    Ok(if summary.rejected.count == 0 { Exit::Done } else { Exit::No })
 }
 
 /// Surveys the file, and prints how each column is used.
@@ -142,12 +133,8 @@ async fn open(client: &Client, args: &ImportArgs, output: &mut Output) -> Result
     options.encoding = args.encoding.clone().unwrap_or_default();
     options.sheet.clone_from(&args.sheet);
     options.consent = args.consent.answers()?;
-    let progress = Progress::new(
-        output.terminal() && !output.json(),
-        "reading",
-        None,
-        Arc::default(),
-    );
+    let progress =
+        Progress::new(output.terminal() && !output.json(), "reading", None, Arc::default());
     let file = AudienceFile::open(&args.file, options);
     progress.end();
     let file = file.map_err(|why| CliError::no(format!("{path} cannot be read: {why}")))?;
@@ -161,27 +148,15 @@ async fn open(client: &Client, args: &ImportArgs, output: &mut Output) -> Result
     let zone = args.time_zone.clone().unwrap_or_default();
     file.check(&columns, &zone).map_err(|why| {
         let has_question = consent.iter().any(|column| !column.question.is_empty());
-        let flags = if has_question {
-            ""
-        } else {
-            " (see --column and --date-order)"
-        };
+        let flags = if has_question { "" } else { " (see --column and --date-order)" };
         CliError::usage(format!("{path}: nothing was imported: {why}{flags}"))
     })?;
-    Ok(List {
-        file,
-        columns,
-        zone,
-    })
+    Ok(List { file, columns, zone })
 }
 
 /// Reads the rows into batches until the file ends or the receiver is dropped.
 fn read(list: &List, batches: &mpsc::Sender<Vec<v1::AudienceRow>>) -> Result<(), String> {
-    let send = |batch| {
-        batches
-            .blocking_send(batch)
-            .map_err(|error| error.to_string())
-    };
+    let send = |batch| batches.blocking_send(batch).map_err(|error| error.to_string());
     let (mut batch, mut bytes) = (Vec::new(), 0);
     list.file.try_each_row(&list.columns, &list.zone, |row| {
         if batch.len() == BATCH || bytes >= BATCH_BYTES {
@@ -204,22 +179,15 @@ async fn pass(
 ) -> Result<Summary, CliError> {
     let mut summary = Summary::new(args.rejected.as_deref())?;
     let done = Arc::new(AtomicU64::new(0));
-    let (label, total) = (
-        if dry_run { "checking" } else { "importing" },
-        list.file.row_count() as u64,
-    );
-    let mut progress = Progress::new(
-        output.terminal() && !output.json(),
-        label,
-        Some(total),
-        done.clone(),
-    );
+    let (label, total) =
+        (if dry_run { "checking" } else { "importing" }, list.file.row_count() as u64);
+    let mut progress =
+        Progress::new(output.terminal() && !output.json(), label, Some(total), done.clone());
     let ((sender, batches), list) = (mpsc::channel(1), list.clone());
     let reader = tokio::task::spawn_blocking(move || read(&list, &sender));
     let requests = ReceiverStream::new(batches).map(|mut rows: Vec<v1::AudienceRow>| async move {
         let customers = Vec::from_iter(
-            rows.iter_mut()
-                .filter_map(|row| row.customer.as_mut().map(std::mem::take)),
+            rows.iter_mut().filter_map(|row| row.customer.as_mut().map(std::mem::take)),
         );
         (rows, submit(client, &customers, dry_run).await)
     });
@@ -262,17 +230,11 @@ pub(super) async fn submit(
     let mut waiting = Vec::from_iter(0..customers.len());
     let mut progressed = Instant::now();
     while !waiting.is_empty() {
-        let (batch, count) = (
-            waiting
-                .iter()
-                .map(|index| customers[*index].clone())
-                .collect(),
-            waiting.len(),
-        );
+        let (batch, count) =
+            (waiting.iter().map(|index| customers[*index].clone()).collect(), waiting.len());
         let response = client.import_customers(batch, dry_run).await;
-        for (index, mut result) in waiting
-            .iter()
-            .zip(response.map_err(|error| stopped(error.into()))?)
+        for (index, mut result) in
+            waiting.iter().zip(response.map_err(|error| stopped(error.into()))?)
         {
             result.suppressed.append(&mut results[*index].suppressed);
             results[*index] = result;
@@ -281,10 +243,7 @@ pub(super) async fn submit(
         if waiting.len() < count {
             progressed = Instant::now();
         } else if progressed.elapsed() > PATIENCE {
-            return Err(stopped(CliError::new(
-                Exit::Unknown,
-                results[waiting[0]].reason.clone(),
-            )));
+            return Err(stopped(CliError::new(Exit::Unknown, results[waiting[0]].reason.clone())));
         } else {
             tokio::time::sleep(PAUSE).await;
         }

@@ -59,11 +59,7 @@ pub(super) async fn run(
     let columns = ["customer", "name", "journeys", "matches"];
     let columns = &columns[..if search.is_empty() { 3 } else { 4 }];
     let mut table = Table::new(&Vec::from_iter(columns.iter().map(|c| (*c, Align::Left))));
-    let mut room = if args.limit == 0 {
-        usize::MAX
-    } else {
-        args.limit
-    };
+    let mut room = if args.limit == 0 { usize::MAX } else { args.limit };
     if room > PAGE {
         let started = client.start_download(DownloadList::Customers, "").await;
         started.map_err(CliError::reading)?;

@@ -96,9 +96,7 @@ pub(super) async fn export(
     output: &mut Output,
 ) -> Result<(), CliError> {
     let fetch = |token: String| async move {
-        client
-            .export_records(&args.customer, args.scope.scope(), &token)
-            .await
+        client.export_records(&args.customer, args.scope.scope(), &token).await
     };
     let mut pager = Pager::reading();
     while let Some(page) = pager.next(fetch).await? {
@@ -108,10 +106,7 @@ pub(super) async fn export(
         page.notes.iter().for_each(|note| output.talk(note));
         // Unlike other output, an export that is cut short must not look like a success.
         let stream = output.stream();
-        let written = page
-            .lines
-            .iter()
-            .try_for_each(|line| writeln!(stream, "{line}"));
+        let written = page.lines.iter().try_for_each(|line| writeln!(stream, "{line}"));
         let written = written.and_then(|()| stream.flush());
         written.map_err(|error| CliError::no(format!("the export is incomplete: {error}")))?;
     }
@@ -144,19 +139,14 @@ pub(super) async fn erase(
     if !args.yes && output.confirm(&question) == Some(false) {
         return Err(CliError::no("nothing was erased"));
     }
-    let mut command = Command::new(
-        args.actor.name(),
-        args.reason.as_deref().unwrap_or_default(),
-    );
+    let mut command = Command::new(args.actor.name(), args.reason.as_deref().unwrap_or_default());
     if let Some(id) = &args.command_id {
         command.id.clone_from(id);
     }
     let mut options = EraseOptions::default();
     (options.now, options.allow_unknown) = (args.now, args.allow_unknown);
     options.scope = args.scope.scope();
-    let erased = client
-        .erase_records(customer, &found.search_token, &command, options)
-        .await;
+    let erased = client.erase_records(customer, &found.search_token, &command, options).await;
     let erasure = erased.map_err(|error| super::linking::failed(error, &command))?;
     print(&erasure, &[], output);
     if !output.json() && records::has_others(&erasure.records) {
@@ -181,14 +171,8 @@ pub(super) async fn show(
     if let Some(seconds) = args.wait {
         let until = Instant::now() + Duration::from_secs(seconds.into());
         while Instant::now() < until {
-            let found = client
-                .erasure(&args.id, None)
-                .await
-                .map_err(CliError::reading)?;
-            if found
-                .erasure
-                .is_some_and(|erasure| erasure.state() > ErasureState::Purging)
-            {
+            let found = client.erasure(&args.id, None).await.map_err(CliError::reading)?;
+            if found.erasure.is_some_and(|erasure| erasure.state() > ErasureState::Purging) {
                 break;
             }
             tokio::time::sleep(POLL).await;
@@ -196,9 +180,7 @@ pub(super) async fn show(
     }
     if let Some(reason) = &args.confirm {
         let (actor, forget) = (args.actor.name(), args.forget_locations);
-        client
-            .confirm_erasure(&args.id, actor, reason, forget)
-            .await?;
+        client.confirm_erasure(&args.id, actor, reason, forget).await?;
     }
     let found = client.erasure(&args.id, args.verify.as_ref()).await;
     let found = found.map_err(CliError::reading)?;
@@ -223,9 +205,7 @@ pub(super) async fn list(
 ) -> Result<(), CliError> {
     let columns = ["receipt", "state", "requested", "by", "reason"];
     let mut table = Table::new(&columns.map(|column| (column, Align::Left)));
-    let mut room = Some(args.limit)
-        .filter(|limit| *limit > 0)
-        .unwrap_or(usize::MAX);
+    let mut room = Some(args.limit).filter(|limit| *limit > 0).unwrap_or(usize::MAX);
     let fetch = |token: String, room: usize| async move {
         client.erasures(room.min(PAGE) as u32, &token).await
     };
@@ -239,10 +219,8 @@ pub(super) async fn list(
                 output.line(&to_json(&erasure));
                 continue;
             }
-            let (state, at) = (
-                state(&erasure).replace('_', " "),
-                show::time(Some(erasure.requested_at)),
-            );
+            let (state, at) =
+                (state(&erasure).replace('_', " "), show::time(Some(erasure.requested_at)));
             table.row([erasure.id, state, at, erasure.actor, erasure.reason]);
         }
     }
@@ -341,24 +319,15 @@ fn text(erasure: &v1::Erasure, searches: &[v1::ErasureSearch]) -> String {
     line("receipt", erasure.id.clone());
     line("state", state(erasure).replace('_', " "));
     let requested = show::time(Some(erasure.requested_at));
-    line(
-        "requested",
-        format!("{requested} by {}: {}", erasure.actor, erasure.reason),
-    );
+    line("requested", format!("{requested} by {}: {}", erasure.actor, erasure.reason));
     if erasure.pseudonym.is_empty() {
-        line(
-            "customers",
-            format!("all of workspace {}", erasure.workspace),
-        );
+        line("customers", format!("all of workspace {}", erasure.workspace));
     } else {
         let (identifiers, executions, signals) =
             (erasure.identifiers, erasure.executions, erasure.signals);
         if erasure.inactive_before.is_some() {
             let (count, since) = (erasure.customers, show::time(erasure.inactive_before));
-            line(
-                "customers",
-                format!("{count} with no activity since {since}"),
-            );
+            line("customers", format!("{count} with no activity since {since}"));
         } else {
             line("pseudonym", erasure.pseudonym.clone());
         }
@@ -367,10 +336,7 @@ fn text(erasure: &v1::Erasure, searches: &[v1::ErasureSearch]) -> String {
             format!("identifiers: {identifiers}, executions: {executions}, signals: {signals}"),
         );
     }
-    for (label, at) in [
-        ("erased", erasure.erased_at),
-        ("completed", erasure.completed_at),
-    ] {
+    for (label, at) in [("erased", erasure.erased_at), ("completed", erasure.completed_at)] {
         if at.is_some() {
             line(label, show::time(at));
         }
@@ -393,27 +359,14 @@ fn text(erasure: &v1::Erasure, searches: &[v1::ErasureSearch]) -> String {
     }
     if erasure.backups_until.is_some() {
         let until = show::time(erasure.backups_until);
-        line(
-            "backups",
-            format!("scheduled backups hold the data until {until}"),
-        );
+        line("backups", format!("scheduled backups hold the data until {until}"));
     }
     if !erasure.destinations.is_empty() {
         let destinations = erasure.destinations.join(", ");
-        line(
-            "sent to",
-            format!("{destinations}; erase the customer there too"),
-        );
+        line("sent to", format!("{destinations}; erase the customer there too"));
     }
     for step in &erasure.todo {
-        line(
-            if erasure.confirmed.is_some() {
-                "done"
-            } else {
-                "to do"
-            },
-            step.clone(),
-        );
+        line(if erasure.confirmed.is_some() { "done" } else { "to do" }, step.clone());
     }
     if let Some(by) = &erasure.confirmed {
         line("confirmed", format!("by {}: {}", by.actor, by.reason));
@@ -435,11 +388,7 @@ fn text(erasure: &v1::Erasure, searches: &[v1::ErasureSearch]) -> String {
     }
     let remaining = searches.iter().flat_map(|search| &search.records);
     let notes = searches.iter().flat_map(|search| search.notes.clone());
-    for record in remaining
-        .map(records::describe)
-        .chain(notes)
-        .collect::<BTreeSet<_>>()
-    {
+    for record in remaining.map(records::describe).chain(notes).collect::<BTreeSet<_>>() {
         line("remains", record);
     }
     text

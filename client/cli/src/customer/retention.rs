@@ -123,17 +123,12 @@ pub(super) async fn run(
         RetentionCommand::Off(args) => subject.set(client, 0, "", args.actor.name()).await?,
         RetentionCommand::Set(args) if args.dry_run => {
             let preview = subject.dry_run(client, args.days, output).await?;
-            output.talk(format_args!(
-                "to apply it: {}",
-                next_step(subject, &args, &preview)
-            ));
+            output.talk(format_args!("to apply it: {}", next_step(subject, &args, &preview)));
             return Ok(());
         }
         RetentionCommand::Set(args) => {
             let code = confirmation(client, subject, &args, output).await?;
-            subject
-                .set(client, args.days, &code, args.actor.name())
-                .await?
+            subject.set(client, args.days, &code, args.actor.name()).await?
         }
     };
     if output.json() {
@@ -190,10 +185,7 @@ async fn preview_history(
 ) -> Result<PreviewRetentionResponse, CliError> {
     let preview = client.preview_history_retention(days).await;
     let preview = preview.map_err(CliError::reading)?;
-    let counts = preview
-        .counts
-        .and_then(|counts| counts.history)
-        .unwrap_or_default();
+    let counts = preview.counts.and_then(|counts| counts.history).unwrap_or_default();
     if output.json() {
         output.value(&json!({
             "days": days,
@@ -207,20 +199,12 @@ async fn preview_history(
         return Ok(preview);
     }
     let mut lines = vec![
-        format!(
-            "would delete history from before {}",
-            show::time(Some(preview.recorded_before))
-        ),
+        format!("would delete history from before {}", show::time(Some(preview.recorded_before))),
         format!("customer records  {}", count(counts.records)),
         format!("signals           {}", count(counts.signals)),
         format!("ended executions  {}", count(counts.executions)),
     ];
-    lines.extend(
-        preview
-            .warnings
-            .iter()
-            .map(|warning| format!("warning: {warning}")),
-    );
+    lines.extend(preview.warnings.iter().map(|warning| format!("warning: {warning}")));
     output.data(lines.join("\n"));
     Ok(preview)
 }
@@ -251,18 +235,9 @@ async fn preview_customers(
     }
     let since = show::time(Some(preview.inactive_before));
     let mut lines = vec![
-        format!(
-            "would erase  {} with no activity since {since}",
-            count(counts.inactive)
-        ),
-        format!(
-            "would keep   {} with activity since then",
-            count(counts.active)
-        ),
-        format!(
-            "would keep   {} inactive, but in a journey",
-            count(counts.in_journey)
-        ),
+        format!("would erase  {} with no activity since {since}", count(counts.inactive)),
+        format!("would keep   {} with activity since then", count(counts.active)),
+        format!("would keep   {} inactive, but in a journey", count(counts.in_journey)),
         format!(
             "would keep   {} inactive, but with an upcoming date entry",
             count(counts.awaiting)
@@ -270,10 +245,7 @@ async fn preview_customers(
     ];
     lines.extend(preview.examples.iter().map(|one| {
         let key = show::identifier(one.key.as_ref()).replace(char::is_control, " ");
-        format!(
-            "for example  {key}, last active {}",
-            show::time(Some(one.active_at))
-        )
+        format!("for example  {key}, last active {}", show::time(Some(one.active_at)))
     }));
     output.data(lines.join("\n"));
     Ok(preview)

@@ -132,10 +132,7 @@ pub(super) fn result(result: &RunDashboardResponse, output: &mut Output) {
             output.talk(format_args!("error: {}", email::printable(&card.error)));
             continue;
         }
-        output.data(email::printable(&format!(
-            "{}; {}",
-            card.metric, card.scope
-        )));
+        output.data(email::printable(&format!("{}; {}", card.metric, card.scope)));
         if let Some(comparison) = &card.comparison {
             output.data(email::printable(&comparison.text));
         }

@@ -21,10 +21,7 @@ pub(super) async fn keep_or_warn(
         return Ok(None);
     }
     let integrations = if_readable(client.integrations().await)?;
-    if integrations
-        .iter()
-        .any(|i| i.outgoing && i.name == new.name)
-    {
+    if integrations.iter().any(|i| i.outgoing && i.name == new.name) {
         *new = kept;
         return Ok(None);
     }

@@ -55,16 +55,12 @@ pub(super) async fn run(
             "captured",
             "nothing was sent, because this is a sandbox; `sojourn inbox list` shows the request",
         ),
-        TrialOutcome::Unknown => (
-            "unknown",
-            "the call may have taken effect, so check before you repeat it",
-        ),
+        TrialOutcome::Unknown => {
+            ("unknown", "the call may have taken effect, so check before you repeat it")
+        }
         TrialOutcome::Done => ("done", "the call succeeded"),
         TrialOutcome::Retry => ("retry", "the call failed, and a journey would retry it"),
-        TrialOutcome::Failed => (
-            "failed",
-            "the call failed, and a journey would not retry it",
-        ),
+        TrialOutcome::Failed => ("failed", "the call failed, and a journey would not retry it"),
     };
     if output.json() {
         output.value(&to_json(&tried, word));
@@ -93,11 +89,7 @@ fn transcript(tried: &TryEndpointResponse) -> String {
         parts.push(message('>', &start, &request.headers, &request.body));
     }
     if let Some(response) = &tried.response {
-        let cut = if response.truncated {
-            ", truncated"
-        } else {
-            ""
-        };
+        let cut = if response.truncated { ", truncated" } else { "" };
         let start = format!("{} ({} ms{cut})", response.status, response.duration_ms);
         parts.push(message('<', &start, &response.headers, &response.body));
     }

@@ -8,14 +8,7 @@ use serde_json::{Map, Value, json};
 use sojourn_proto::v1::{DailyCounts, DailyPeriod, GetDailyCountsRequest, GetDailyCountsResponse};
 use sojourn_sdk::Client;
 
-const MEASURES: [&str; 6] = [
-    "entered",
-    "exited",
-    "converted",
-    "sent",
-    "opened",
-    "clicked",
-];
+const MEASURES: [&str; 6] = ["entered", "exited", "converted", "sent", "opened", "clicked"];
 
 /// `sojourn execution daily`.
 #[derive(Debug, clap::Args)]
@@ -74,14 +67,7 @@ pub(super) async fn run(
 }
 
 fn values(c: &DailyCounts) -> [u64; 6] {
-    [
-        c.entered,
-        c.exited,
-        c.converted,
-        c.sent,
-        c.opened,
-        c.clicked,
-    ]
+    [c.entered, c.exited, c.converted, c.sent, c.opened, c.clicked]
 }
 
 fn to_json(all: &GetDailyCountsResponse) -> Value {

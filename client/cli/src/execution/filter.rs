@@ -78,8 +78,7 @@ impl FilterArgs {
             Some(format!("execution.{field} == {quoted}"))
         });
         let all = self.condition.clone().into_iter().chain(tests);
-        all.reduce(|one, other| format!("({one}) && {other}"))
-            .unwrap_or_default()
+        all.reduce(|one, other| format!("({one}) && {other}")).unwrap_or_default()
     }
 
     pub(crate) fn wire(self) -> v1::ExecutionFilter {
@@ -109,13 +108,8 @@ impl FilterArgs {
 }
 
 fn stage_move(text: &str) -> Result<v1::StageMove, String> {
-    let (from, to) = text
-        .split_once(':')
-        .ok_or("expected two stages, such as applied:offered")?;
-    Ok(v1::StageMove {
-        from: from.to_owned(),
-        to: to.to_owned(),
-    })
+    let (from, to) = text.split_once(':').ok_or("expected two stages, such as applied:offered")?;
+    Ok(v1::StageMove { from: from.to_owned(), to: to.to_owned() })
 }
 
 /// A status to filter by.

@@ -6,11 +6,8 @@ use sojourn_proto::v1;
 
 /// One decision: a line for its cause, then one for each event.
 pub(super) fn entry_text(entry: &v1::TimelineEntry, named: bool) -> String {
-    let mut text = format!(
-        "{}  {}",
-        show::time(Some(entry.occurred)),
-        show::cause(entry.cause.as_ref())
-    );
+    let mut text =
+        format!("{}  {}", show::time(Some(entry.occurred)), show::cause(entry.cause.as_ref()));
     if entry.at.abs_diff(entry.occurred) >= 1_000 {
         text.push_str(&format!("  (decided {})", show::time(Some(entry.at))));
     }
@@ -22,11 +19,7 @@ pub(super) fn entry_text(entry: &v1::TimelineEntry, named: bool) -> String {
             text.push_str(&format!("\n    {}", show::fate(part.fate.clone())));
         }
         for event in part.events.iter().filter(|event| !is_note(event)) {
-            text.push_str(&format!(
-                "\n    {:>4}  {}",
-                event.number,
-                show::event(event)
-            ));
+            text.push_str(&format!("\n    {:>4}  {}", event.number, show::event(event)));
         }
     }
     text
@@ -35,10 +28,7 @@ pub(super) fn entry_text(entry: &v1::TimelineEntry, named: bool) -> String {
 pub(super) fn one(e: &v1::Execution) -> String {
     let mut lines = vec![
         format!("execution  {}", e.id),
-        format!(
-            "journey    {} version {}, run {}",
-            e.journey, e.version, e.run
-        ),
+        format!("journey    {} version {}, run {}", e.journey, e.version, e.run),
         format!("customer   {}", show::identifier(e.customer.as_ref())),
     ];
     if !e.journey_state.is_empty() {
@@ -50,19 +40,11 @@ pub(super) fn one(e: &v1::Execution) -> String {
     if let Some(instance) = &e.instance {
         lines.push(format!("instance   {instance}"));
     }
-    let outcome = e
-        .outcome
-        .as_ref()
-        .map(|o| format!(" as {o}"))
-        .unwrap_or_default();
+    let outcome = e.outcome.as_ref().map(|o| format!(" as {o}")).unwrap_or_default();
     lines.push(
-        format!(
-            "status     {}{outcome} {}",
-            show::status(e.status),
-            show::flags(e)
-        )
-        .trim_end()
-        .to_owned(),
+        format!("status     {}{outcome} {}", show::status(e.status), show::flags(e))
+            .trim_end()
+            .to_owned(),
     );
     lines.push(format!(
         "stage      {} since {} (visit {})",
@@ -70,15 +52,9 @@ pub(super) fn one(e: &v1::Execution) -> String {
         show::time(Some(e.entered_occurred)),
         e.visit
     ));
-    lines.push(format!(
-        "started    {}",
-        show::time(Some(e.started_occurred))
-    ));
+    lines.push(format!("started    {}", show::time(Some(e.started_occurred))));
     if e.ended_at.is_some() {
-        lines.push(format!(
-            "ended      {}",
-            show::time(e.ended_occurred.or(e.ended_at))
-        ));
+        lines.push(format!("ended      {}", show::time(e.ended_occurred.or(e.ended_at))));
     }
     if let Some(goal) = e.goal_at {
         let timing = match e.goal_in_time {
@@ -89,24 +65,14 @@ pub(super) fn one(e: &v1::Execution) -> String {
         lines.push(format!("goal       {} ({timing})", show::time(Some(goal))));
     }
     if let Some(hold) = &e.hold {
-        lines.push(
-            format!("held by    {} {}", hold.actor, hold.reason)
-                .trim_end()
-                .to_owned(),
-        );
+        lines.push(format!("held by    {} {}", hold.actor, hold.reason).trim_end().to_owned());
         lines.push(format!("waiting    {} signals", e.waiting));
     }
     if let Some(incident) = &e.incident {
-        lines.push(format!(
-            "incident   {}: {}",
-            incident.place, incident.message
-        ));
+        lines.push(format!("incident   {}: {}", incident.place, incident.message));
     }
     for (name, fact) in &e.facts {
-        lines.push(format!(
-            "fact       {name} = {}",
-            show::value(fact.value.as_ref())
-        ));
+        lines.push(format!("fact       {name} = {}", show::value(fact.value.as_ref())));
     }
     for (name, value) in &e.variables {
         lines.push(format!("variable   {name} = {}", show::value(Some(value))));
@@ -119,21 +85,12 @@ pub(super) fn one(e: &v1::Execution) -> String {
             Some(_) => " (waits for the history import to continue)",
             None => "",
         };
-        lines.push(format!(
-            "timer      {} {}{note}",
-            show::time(Some(timer.due)),
-            timer.place
-        ));
+        lines.push(format!("timer      {} {}{note}", show::time(Some(timer.due)), timer.place));
     }
     for owed in &e.owed {
-        let (kind, to) = owed
-            .action
-            .as_ref()
-            .map_or(("", ""), |a| (a.kind.as_str(), a.to.as_str()));
-        let next = owed
-            .next
-            .map(|n| format!(", next {}", show::time(Some(n))))
-            .unwrap_or_default();
+        let (kind, to) =
+            owed.action.as_ref().map_or(("", ""), |a| (a.kind.as_str(), a.to.as_str()));
+        let next = owed.next.map(|n| format!(", next {}", show::time(Some(n)))).unwrap_or_default();
         lines.push(format!(
             "owed       action {} {kind} {to}, {} attempts{next}",
             owed.number, owed.attempts
@@ -166,11 +123,9 @@ pub(super) fn why_text(why: &v1::WhyResponse) -> String {
     }
     let failed_actions = why.execution.iter().flat_map(|e| &e.failed);
     lines.extend(failed_actions.map(|f| format!("  failed: {}", failed(f))));
-    for (title, ways) in [
-        ("ways out", &why.ways),
-        ("exits", &why.exits),
-        ("deadlines", &why.deadlines),
-    ] {
+    for (title, ways) in
+        [("ways out", &why.ways), ("exits", &why.exits), ("deadlines", &why.deadlines)]
+    {
         if ways.is_empty() {
             continue;
         }
@@ -316,11 +271,7 @@ mod tests {
     #[test]
     fn a_decision_is_shown_with_its_cause_its_times_and_its_events() {
         use v1::event::What;
-        let event = |number, what| v1::Event {
-            number,
-            what: Some(what),
-            ..Default::default()
-        };
+        let event = |number, what| v1::Event { number, what: Some(what), ..Default::default() };
         let entry = v1::TimelineEntry {
             at: 1_317_422_325_000_000,
             occurred: 1_317_422_324_546_000,
@@ -366,10 +317,7 @@ mod tests {
         let head =
             "2011-09-30T22:38:44.546Z  signal bank.O_SENT e1  (decided 2011-09-30T22:38:45.000Z)";
         assert_eq!(entry_text(&entry, false), format!("{head}\n{body}"));
-        assert_eq!(
-            entry_text(&entry, true),
-            format!("{head}\n    loan a-b-1\n{body}")
-        );
+        assert_eq!(entry_text(&entry, true), format!("{head}\n    loan a-b-1\n{body}"));
         let json = json::timeline_entry(&entry);
         assert_eq!(json["parts"][0]["events"][1]["what"], "moved");
         assert_eq!(json["cause"]["signal"]["type"], "bank.O_SENT");

@@ -33,14 +33,8 @@ async fn zone_of_weeks(client: &Client, name: &str) -> Result<TimeZone, CliError
         return sojourn_journey::reading::zone(name).map_err(CliError::no);
     }
     // Get the workspace's time zone from a one-week count, because that needs no extra permission.
-    let request = CountByWeekRequest {
-        weeks: 1,
-        ..Default::default()
-    };
-    let counted = client
-        .count_by_week(request)
-        .await
-        .map_err(CliError::reading)?;
+    let request = CountByWeekRequest { weeks: 1, ..Default::default() };
+    let counted = client.count_by_week(request).await.map_err(CliError::reading)?;
     sojourn_journey::reading::zone(&counted.time_zone).map_err(CliError::no)
 }
 

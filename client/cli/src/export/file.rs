@@ -116,11 +116,7 @@ async fn begin(job: &Job, path: &Path) -> Result<Header, CliError> {
             path.display()
         )));
     }
-    Ok(Header {
-        request: request_of(job),
-        after: job.after.clone(),
-        started: job.start().await?,
-    })
+    Ok(Header { request: request_of(job), after: job.after.clone(), started: job.start().await? })
 }
 
 fn check_resumable(job: &Job, header: Header, path: &Path) -> Result<Header, CliError> {
@@ -178,11 +174,7 @@ impl Replacement<'_> {
         if let Ok(old) = fs::metadata(path) {
             file.set_permissions(old.permissions())?;
         }
-        Ok(Replacement {
-            file,
-            temporary,
-            path,
-        })
+        Ok(Replacement { file, temporary, path })
     }
 
     pub fn commit(&self) -> io::Result<()> {

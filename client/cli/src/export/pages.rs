@@ -31,12 +31,7 @@ impl Pages<'_> {
         {
             bar.set_style(style);
         }
-        Pages {
-            job,
-            cursor,
-            rows,
-            bar,
-        }
+        Pages { job, cursor, rows, bar }
     }
 
     pub async fn next(&mut self) -> Result<Option<v1::ReadExportResponse>, CliError> {

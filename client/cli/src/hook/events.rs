@@ -59,16 +59,10 @@ pub(super) async fn list(
         "dropped: {}, waiting: {}, known records: {}",
         found.dropped, found.waiting, found.records
     ));
-    let lists = [
-        ("dropped", &found.latest_dropped),
-        ("waiting", &found.latest_waiting),
-    ];
+    let lists = [("dropped", &found.latest_dropped), ("waiting", &found.latest_waiting)];
     for (state, events) in lists.into_iter().filter(|(_, list)| !list.is_empty()) {
-        let mut table = Table::new(&[
-            (state, Align::Left),
-            ("events", Align::Right),
-            ("reason", Align::Left),
-        ]);
+        let mut table =
+            Table::new(&[(state, Align::Left), ("events", Align::Right), ("reason", Align::Left)]);
         for event in events {
             let at = show::time(Some(event.at));
             table.row([at, event.events.to_string(), plain(&event.reason)]);
@@ -98,11 +92,7 @@ pub(super) async fn replay(
             "starts": total.starts,
         }));
     } else {
-        let verb = if args.dry_run {
-            "would be delivered"
-        } else {
-            "delivered"
-        };
+        let verb = if args.dry_run { "would be delivered" } else { "delivered" };
         output.data(format_args!(
             "{} {verb}, {} skipped, {} still failing",
             total.delivered, total.skipped, total.failed

@@ -45,20 +45,10 @@ pub struct PutArgs {
     #[arg(long, value_name = "FILE", conflicts_with_all = POINTER_FLAGS, conflicts_with = "kind")]
     file: Option<PathBuf>,
     /// Signal type or, with --type-at or --segment, a prefix for it
-    #[arg(
-        long = "type",
-        default_value = "",
-        hide_default_value = true,
-        value_name = "TYPE"
-    )]
+    #[arg(long = "type", default_value = "", hide_default_value = true, value_name = "TYPE")]
     kind: String,
     /// JSON pointer to the signal type
-    #[arg(
-        long,
-        default_value = "",
-        hide_default_value = true,
-        value_name = "POINTER"
-    )]
+    #[arg(long, default_value = "", hide_default_value = true, value_name = "POINTER")]
     type_at: String,
     /// JSON pointer to a list of events, or '' if the body is the list; the other pointers then start at each event
     #[arg(long, value_name = "POINTER")]
@@ -80,23 +70,13 @@ pub struct PutArgs {
     #[arg(long, conflicts_with = "id_at")]
     no_id: bool,
     /// JSON pointer to the event time [default: the time of arrival]
-    #[arg(
-        long,
-        default_value = "",
-        hide_default_value = true,
-        value_name = "POINTER"
-    )]
+    #[arg(long, default_value = "", hide_default_value = true, value_name = "POINTER")]
     time_at: String,
     /// Time zone of event times that have no offset, such as Europe/Amsterdam
     #[arg(long, value_name = "ZONE")]
     time_zone: Option<String>,
     /// JSON pointer to the signal data [default: the whole body]
-    #[arg(
-        long,
-        default_value = "",
-        hide_default_value = true,
-        value_name = "POINTER"
-    )]
+    #[arg(long, default_value = "", hide_default_value = true, value_name = "POINTER")]
     data_at: String,
     /// Require a Standard Webhooks signature
     #[arg(long)]
@@ -114,12 +94,7 @@ pub struct PutArgs {
     )]
     secret_env: String,
     /// File on the server that holds the sender's secret, or `secret:NAME` for a stored secret
-    #[arg(
-        long,
-        default_value = "",
-        hide_default_value = true,
-        value_name = "PATH"
-    )]
+    #[arg(long, default_value = "", hide_default_value = true, value_name = "PATH")]
     secret_file: String,
     /// Create a write key for Segment's libraries
     #[arg(
@@ -159,12 +134,7 @@ pub struct PutArgs {
     #[arg(long, value_name = "N", conflicts_with_all = OTHER_KINDS)]
     per_source: Option<NonZeroU32>,
     /// Maximum signals per second on each node [default: 100; 1000 for a browser key; 10000 with a signature or server key]
-    #[arg(
-        long,
-        default_value_t = 0.0,
-        hide_default_value = true,
-        value_name = "N"
-    )]
+    #[arg(long, default_value_t = 0.0, hide_default_value = true, value_name = "N")]
     rate: f64,
     #[command(flatten)]
     actor: ActorArgs,
@@ -226,13 +196,7 @@ pub(super) async fn run(
     let hook = args.hook()?;
     let is_secret_unused =
         hook.check.is_none() && !(args.secret_env.is_empty() && args.secret_file.is_empty());
-    let newer = |hook: &Hook| {
-        (
-            hook.each.is_some(),
-            hook.id_parts.len(),
-            hook.time_zone.len(),
-        )
-    };
+    let newer = |hook: &Hook| (hook.each.is_some(), hook.id_parts.len(), hook.time_zone.len());
     let asked = newer(&hook);
     let mut saved = client.put_hook(hook, args.actor.name()).await?;
     if saved.hook.as_ref().is_some_and(|hook| newer(hook) != asked) {
@@ -259,10 +223,7 @@ pub(super) async fn run(
         output.data(&saved.address);
     } else {
         output.data(&saved.write_key);
-        output.talk(format_args!(
-            "use this write key with the host {}",
-            saved.address
-        ));
+        output.talk(format_args!("use this write key with the host {}", saved.address));
     }
     Ok(())
 }

@@ -49,11 +49,9 @@ pub(super) async fn run(
 ) -> Result<Exit, CliError> {
     let client = global.client().await;
     let hook = match &args.document {
-        Some(path) => Hook {
-            name: args.name.clone(),
-            document: read_document(path)?,
-            ..Hook::default()
-        },
+        Some(path) => {
+            Hook { name: args.name.clone(), document: read_document(path)?, ..Hook::default() }
+        }
         None => {
             let client = client.as_ref().map_err(CliError::clone)?;
             let found = client.hook(&args.name).await.map_err(CliError::reading)?;
@@ -98,10 +96,7 @@ pub(super) async fn run(
             failed += 1;
         }
         if !event.message.is_empty() {
-            output.talk(format_args!(
-                "event {index}: {}: {}",
-                event.outcome, event.message
-            ));
+            output.talk(format_args!("event {index}: {}: {}", event.outcome, event.message));
         }
         // A server of an earlier release reports only the address.
         let address =
@@ -112,9 +107,6 @@ pub(super) async fn run(
     }
     match failed {
         0 => Ok(Exit::Done),
-        _ => Err(wrong(&format!(
-            "{failed} of {} events would be rejected",
-            events.len()
-        ))),
+        _ => Err(wrong(&format!("{failed} of {} events would be rejected", events.len()))),
     }
 }

@@ -92,11 +92,7 @@ impl OptOuts {
         loop {
             let mut sent = Vec::new();
             for signal in self.consent.take_opt_outs(BATCH) {
-                let signal = if self.history {
-                    signal.history(History::Last)
-                } else {
-                    signal
-                };
+                let signal = if self.history { signal.history(History::Last) } else { signal };
                 sent.push(self.client.enqueue(signal).await?);
             }
             if sent.is_empty() {
@@ -107,9 +103,7 @@ impl OptOuts {
                     Outcome::Done(receipt) => unwoken.see(&receipt),
                     Outcome::Refused(error) if error.is_invalid() => {
                         self.failures += 1;
-                        output.talk(format_args!(
-                            "warning: an opt-out was not recorded: {error}"
-                        ));
+                        output.talk(format_args!("warning: an opt-out was not recorded: {error}"));
                     }
                     Outcome::Refused(error) | Outcome::Unknown(error) => return Err(error.into()),
                 }

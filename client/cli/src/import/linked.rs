@@ -86,9 +86,7 @@ impl Linked {
         let asked: Vec<_> = identifiers.iter().map(to_sdk).collect();
         let keys = self.client.resolve(&asked).await;
         let keys = keys.map_err(CliError::reading)?.into_iter();
-        Ok(keys
-            .map(|sojourn_sdk::Identifier { name, value }| Identifier { name, value })
-            .collect())
+        Ok(keys.map(|sojourn_sdk::Identifier { name, value }| Identifier { name, value }).collect())
     }
 }
 

@@ -67,11 +67,7 @@ impl OldRows {
             known.has_attributes |= has_attributes;
             return is_new;
         }
-        let first = OldType {
-            rows: 1,
-            oldest: time,
-            has_attributes,
-        };
+        let first = OldType { rows: 1, oldest: time, has_attributes };
         self.by_type.insert(signal.kind().to_owned(), first);
         true
     }
@@ -120,10 +116,7 @@ impl OldRows {
         let (mut rows, mut oldest) = (0, i64::MAX);
         let mut triggered = BTreeSet::new();
         for (kind, old) in &self.by_type {
-            let mut matching = journeys
-                .iter()
-                .filter(|j| j.reacts_to(kind, old))
-                .peekable();
+            let mut matching = journeys.iter().filter(|j| j.reacts_to(kind, old)).peekable();
             if matching.peek().is_some() {
                 rows += old.rows;
                 oldest = oldest.min(old.oldest);
@@ -183,14 +176,8 @@ async fn acting_journeys(client: &Client) -> Result<Vec<Acting>, Error> {
         let text = client.journey(&journey.name, None).await?.text;
         let checked = Journey::compile_published(&text).ok();
         let compiled = checked.map(|checked| checked.compiled);
-        if compiled
-            .as_ref()
-            .is_none_or(|c| !action_kinds(c).is_empty())
-        {
-            acting.push(Acting {
-                name: journey.name,
-                compiled,
-            });
+        if compiled.as_ref().is_none_or(|c| !action_kinds(c).is_empty()) {
+            acting.push(Acting { name: journey.name, compiled });
         }
     }
     Ok(acting)

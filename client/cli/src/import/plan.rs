@@ -56,12 +56,7 @@ pub(super) fn plan(
             look(path, mapping, people, titles, old, output)?;
         }
         // A customer's history may continue in any of the files.
-        return Ok(vec![Batch {
-            files: files.clone(),
-            by_time: true,
-            history: true,
-            seen: true,
-        }]);
+        return Ok(vec![Batch { files: files.clone(), by_time: true, history: true, seen: true }]);
     }
     let each = |by_time: bool| {
         let batch = |path: &PathBuf| Batch {
@@ -91,10 +86,7 @@ pub(super) fn plan(
     // Sort files by their earliest rows, since the shell puts `april` before `march`.
     seen.sort_by_key(|file| file.earliest);
     let mut across = Course::of(people.cloned());
-    if seen
-        .windows(2)
-        .any(|pair| pair[0].latest > pair[1].earliest)
-    {
+    if seen.windows(2).any(|pair| pair[0].latest > pair[1].earliest) {
         for file in &seen {
             follow(&file.path, mapping, |signal| across.see(signal))?;
         }
@@ -108,9 +100,7 @@ pub(super) fn plan(
                        `simulate`; use --order file to keep the file's order";
     if across.backward() > within {
         let count = rows(across.backward());
-        output.talk(format_args!(
-            "warning: the files overlap in time: {count} {HOW}"
-        ));
+        output.talk(format_args!("warning: the files overlap in time: {count} {HOW}"));
         return Ok(vec![Batch {
             files: seen.into_iter().map(|file| file.path).collect(),
             by_time: true,
@@ -170,12 +160,7 @@ fn look(
     for note in reader.notes().into_iter().chain(course.note()) {
         output.talk(format_args!("warning: {}: {note}", path.display()));
     }
-    Ok(FileSurvey {
-        path: path.to_owned(),
-        backward: course.backward(),
-        earliest,
-        latest,
-    })
+    Ok(FileSurvey { path: path.to_owned(), backward: course.backward(), earliest, latest })
 }
 
 fn follow(

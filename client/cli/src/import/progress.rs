@@ -17,10 +17,9 @@ impl Progress {
     pub fn new(visible: bool, name: &str, size: Option<u64>, read: Arc<AtomicU64>) -> Progress {
         let bar = visible.then(|| {
             let (bar, template) = match size {
-                Some(size) => (
-                    ProgressBar::new(size),
-                    "{prefix} [{bar:30}] {percent}% {msg}, {eta} to go",
-                ),
+                Some(size) => {
+                    (ProgressBar::new(size), "{prefix} [{bar:30}] {percent}% {msg}, {eta} to go")
+                }
                 None => (ProgressBar::new_spinner(), "{prefix} {spinner} {msg}"),
             };
             if let Ok(style) = ProgressStyle::with_template(template) {
@@ -30,12 +29,7 @@ impl Progress {
             bar.enable_steady_tick(Duration::from_millis(200));
             bar
         });
-        Progress {
-            bar,
-            began: Instant::now(),
-            rows: 0,
-            read,
-        }
+        Progress { bar, began: Instant::now(), rows: 0, read }
     }
 
     /// Counts a completed row.
@@ -46,10 +40,7 @@ impl Progress {
         {
             let rate = self.rows as f64 / self.began.elapsed().as_secs_f64().max(0.001);
             bar.set_position(self.read.load(Ordering::Relaxed));
-            bar.set_message(format!(
-                "{} rows, {rate:.0}/s",
-                crate::show::count(self.rows)
-            ));
+            bar.set_message(format!("{} rows, {rate:.0}/s", crate::show::count(self.rows)));
         }
     }
 

@@ -83,11 +83,7 @@ impl Resume {
         let text = match sojourn_formats::read_text(&path) {
             Ok(text) => text,
             Err(e) if e.kind() == std::io::ErrorKind::NotFound => {
-                return Ok(Resume {
-                    data,
-                    path,
-                    state: fresh,
-                });
+                return Ok(Resume { data, path, state: fresh });
             }
             Err(e) => {
                 return Err(CliError::no(format!(
@@ -131,10 +127,9 @@ impl Resume {
         };
         state.contents = fresh.contents;
         match differs {
-            Some(how) => Err(CliError::no(format!(
-                "the state file {} {how}; {start_again}",
-                path.display()
-            ))),
+            Some(how) => {
+                Err(CliError::no(format!("the state file {} {how}; {start_again}", path.display())))
+            }
             None => Ok(Resume { data, path, state }),
         }
     }
@@ -142,10 +137,7 @@ impl Resume {
     /// Saves the progress atomically.
     pub fn save(&self) -> Result<(), CliError> {
         let text = serde_json::to_string(&self.state).map_err(|e| {
-            CliError::new(
-                crate::Exit::Bug,
-                format!("the state cannot be written as json: {e}"),
-            )
+            CliError::new(crate::Exit::Bug, format!("the state cannot be written as json: {e}"))
         })?;
         let draft = self.path.with_extension("sojourn-import-draft");
         std::fs::write(&draft, text)

@@ -94,15 +94,8 @@ impl Rows<'_> {
                             other => other,
                         };
                     }
-                    Ok(Some(Next {
-                        file,
-                        place,
-                        row,
-                        also_ends,
-                    })) => {
-                        let Seen {
-                            opt_outs, unwoken, ..
-                        } = &mut *self.seen;
+                    Ok(Some(Next { file, place, row, also_ends })) => {
+                        let Seen { opt_outs, unwoken, .. } = &mut *self.seen;
                         if let Err(error) = opt_outs.before_row(unwoken, output).await {
                             return End::Stopped(error);
                         }
@@ -197,10 +190,10 @@ impl Rows<'_> {
     }
 
     fn out_of_patience(&self, row: u64) -> CliError {
-        let why = self.client.trouble().map_or_else(
-            || "the server is not responding".to_owned(),
-            |e| e.to_string(),
-        );
+        let why = self
+            .client
+            .trouble()
+            .map_or_else(|| "the server is not responding".to_owned(), |e| e.to_string());
         let seconds = self.args.patience.as_secs_f64();
         CliError::new(
             Exit::Unreachable,
@@ -257,10 +250,7 @@ impl Rows<'_> {
                         if let Some(end) = &row.ends_history {
                             self.end_history(end).await?;
                         }
-                        Some(failed(RowError {
-                            column: String::new(),
-                            message: error.to_string(),
-                        }))
+                        Some(failed(RowError { column: String::new(), message: error.to_string() }))
                     }
                     // Stop cleanly. The next run resends this row and all later ones.
                     Ok(Outcome::Unknown(error)) | Err(error) => {
@@ -287,10 +277,8 @@ impl Rows<'_> {
                 } else {
                     format!(", column {}", failed.column)
                 };
-                let text = format!(
-                    "row {} (line {}{place}): {}",
-                    failed.row, failed.line, failed.message
-                );
+                let text =
+                    format!("row {} (line {}{place}): {}", failed.row, failed.line, failed.message);
                 return Err(CliError::no(text));
             }
             self.summaries[row.file].failed(failed);

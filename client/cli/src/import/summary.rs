@@ -120,9 +120,8 @@ impl Summary {
     /// `fates` and `failed` add up to `rows`, and so do `first_fates` and `failed`.
     pub fn json(&self) -> Value {
         let full = |map: &BTreeMap<String, u64>| -> serde_json::Map<String, Value> {
-            let order = ORDER
-                .iter()
-                .filter(|f| *f != &"duplicate" || std::ptr::eq(map, &self.fates));
+            let order =
+                ORDER.iter().filter(|f| *f != &"duplicate" || std::ptr::eq(map, &self.fates));
             order
                 .map(|f| (*f).to_owned())
                 .chain(map.keys().cloned())
@@ -151,11 +150,7 @@ impl Summary {
             columns.push(("when first sent", Align::Right));
         }
         let mut table = Table::new(&columns);
-        let others = self
-            .fates
-            .keys()
-            .map(String::as_str)
-            .filter(|f| !ORDER.contains(f));
+        let others = self.fates.keys().map(String::as_str).filter(|f| !ORDER.contains(f));
         for fate in ORDER.into_iter().chain(others) {
             if fate == "no_match" {
                 // Split `no_match` into kept and dropped signals. All duplicates count as kept, because the server does not
@@ -176,23 +171,11 @@ impl Summary {
             let get = |map: &BTreeMap<String, u64>| {
                 show::count(map.get(fate).copied().unwrap_or_default())
             };
-            let first = if fate == "duplicate" {
-                String::new()
-            } else {
-                get(&self.first)
-            };
+            let first = if fate == "duplicate" { String::new() } else { get(&self.first) };
             table.row([fate.to_owned(), get(&self.fates), first]);
         }
-        table.row([
-            "failed".to_owned(),
-            show::count(self.failed),
-            show::count(self.failed),
-        ]);
-        table.row([
-            "rows".to_owned(),
-            show::count(self.rows()),
-            show::count(self.rows()),
-        ]);
+        table.row(["failed".to_owned(), show::count(self.failed), show::count(self.failed)]);
+        table.row(["rows".to_owned(), show::count(self.rows()), show::count(self.rows())]);
         let mut text = table.to_string();
         if self.differ > 0 {
             text.push_str(&format!(
@@ -202,22 +185,13 @@ impl Summary {
             ));
         }
         for f in &self.failures {
-            let column = if f.column.is_empty() {
-                String::new()
-            } else {
-                format!(", column {}", f.column)
-            };
-            text.push_str(&format!(
-                "\nrow {} (line {}{column}): {}",
-                f.row, f.line, f.message
-            ));
+            let column =
+                if f.column.is_empty() { String::new() } else { format!(", column {}", f.column) };
+            text.push_str(&format!("\nrow {} (line {}{column}): {}", f.row, f.line, f.message));
         }
         let shown = self.failures.len() as u64;
         if self.failed > shown {
-            text.push_str(&format!(
-                "\n… and {} more",
-                show::count(self.failed - shown)
-            ));
+            text.push_str(&format!("\n… and {} more", show::count(self.failed - shown)));
         }
         text
     }
@@ -261,10 +235,7 @@ mod tests {
             "{text}"
         );
         assert!(text.contains("duplicate     1\nfailed       12               12\nrows         14               14"), "{text}");
-        assert!(
-            text.contains("row 3 (line 4, column time): it is empty"),
-            "{text}"
-        );
+        assert!(text.contains("row 3 (line 4, column time): it is empty"), "{text}");
         assert!(
             text.ends_with("row 12 (line 13, column time): it is empty\n… and 2 more"),
             "{text}"

@@ -25,10 +25,7 @@ pub(super) async fn assign_types(
     };
     let mut in_use = Vec::new();
     let is_titled = |activity: &String| titles.iter().any(|known| known.title == *activity);
-    if activities
-        .iter()
-        .any(|activity| !is_name(activity) && !is_titled(activity))
-    {
+    if activities.iter().any(|activity| !is_name(activity) && !is_titled(activity)) {
         // The empty `put_titles` call tests whether the caller may save titles. If not, an untitled type may come from their
         // own earlier import of the same activity, so existing types must not count as taken.
         let types = async {

@@ -24,8 +24,7 @@ impl Unwoken {
         for execution in receipt.awaiting_wake() {
             self.executions.insert(execution.to_owned());
             let customer = receipt.customer.clone();
-            self.customers
-                .extend(customer.map(|key| (key, receipt.source.clone())));
+            self.customers.extend(customer.map(|key| (key, receipt.source.clone())));
         }
     }
 
@@ -98,11 +97,8 @@ fn live(count: usize) -> String {
 }
 
 fn woken(receipt: &Receipt) -> Option<usize> {
-    receipt
-        .notes
-        .iter()
-        .find_map(|note| match Reason::of(note) {
-            Reason::Woken(count) => Some(count),
-            _ => None,
-        })
+    receipt.notes.iter().find_map(|note| match Reason::of(note) {
+        Reason::Woken(count) => Some(count),
+        _ => None,
+    })
 }

@@ -85,11 +85,7 @@ pub(super) async fn run(
                 output.value(&value);
             } else {
                 output.talk(described(&draft));
-                let text = if args.tests {
-                    &draft.tests
-                } else {
-                    &draft.text
-                };
+                let text = if args.tests { &draft.tests } else { &draft.text };
                 output.data(text.trim_end());
             }
             Ok(Exit::Done)
@@ -111,10 +107,7 @@ pub(super) async fn run(
             match answer.draft {
                 Some(now) => Err(CliError::no(format!("not deleted: {}", described(&now)))),
                 None if answer.deleted => {
-                    output.talk(format_args!(
-                        "the draft of journey {} was deleted",
-                        args.name
-                    ));
+                    output.talk(format_args!("the draft of journey {} was deleted", args.name));
                     Ok(Exit::Done)
                 }
                 None => Err(CliError::no(format!("journey {} has no draft", args.name))),
@@ -177,11 +170,7 @@ fn described(draft: &v1::Draft) -> String {
         "the draft of journey {} has revision {}, saved by {} at {}",
         draft.journey,
         draft.revision,
-        if draft.actor.is_empty() {
-            "somebody"
-        } else {
-            &draft.actor
-        },
+        if draft.actor.is_empty() { "somebody" } else { &draft.actor },
         show::time(Some(draft.saved_at))
     )
 }

@@ -57,10 +57,7 @@ fn text(split: &str, period: &ExperimentPeriod) -> String {
     let measured = period.metrics.iter().filter(|m| !m.groups.is_empty());
     lines.extend(measured.map(|metric| metric_text(metric, &period.groups)));
     if !period.metrics_error.is_empty() {
-        lines.push(format!(
-            "warning: the metrics are unavailable: {}",
-            period.metrics_error
-        ));
+        lines.push(format!("warning: the metrics are unavailable: {}", period.metrics_error));
     } else if !period.metrics.is_empty() {
         lines.push(
             "the metrics' intervals allow for repeated reading, but are approximate: rare large amounts can make them too narrow"
@@ -79,10 +76,7 @@ fn text(split: &str, period: &ExperimentPeriod) -> String {
     }
     lines.push(verdict(period));
     if !period.outcome.is_empty() {
-        lines.push(format!(
-            "the journey has no goal, so the outcome `{}` counts",
-            period.outcome
-        ));
+        lines.push(format!("the journey has no goal, so the outcome `{}` counts", period.outcome));
     }
     if period.sample_mismatch {
         lines.push(
@@ -143,11 +137,7 @@ fn metric_text(metric: &ExperimentMetric, groups: &[ExperimentGroup]) -> String 
     ]);
     // Small means, such as refunds per customer, need more decimals to differ.
     let is_small = |group: &ExperimentMetricGroup| group.mean.is_none_or(|mean| mean.abs() < 1.0);
-    let decimals = if metric.groups.iter().all(is_small) {
-        3
-    } else {
-        2
-    };
+    let decimals = if metric.groups.iter().all(is_small) { 3 } else { 2 };
     for (result, group) in metric.groups.iter().zip(groups) {
         let (difference, interval) = match result.difference {
             Some(d) => (
@@ -178,13 +168,7 @@ fn metric_text(metric: &ExperimentMetric, groups: &[ExperimentGroup]) -> String 
     text += &format!("\n{table}");
     let lacking = metric.groups.iter().filter(|g| g.without_amount > 0);
     let lacking: Vec<String> = lacking
-        .map(|group| {
-            format!(
-                "{} in group {}",
-                show::count(group.without_amount),
-                group.group
-            )
-        })
+        .map(|group| format!("{} in group {}", show::count(group.without_amount), group.group))
         .collect();
     if !lacking.is_empty() {
         let lacking = lacking.join(", ");

@@ -45,10 +45,8 @@ pub(super) async fn migrate(
     global: &GlobalOpts,
     output: &mut Output,
 ) -> Result<Exit, CliError> {
-    let migration = v1::Migration {
-        share: args.share.unwrap_or_default(),
-        ..args.versions.migration()?
-    };
+    let migration =
+        v1::Migration { share: args.share.unwrap_or_default(), ..args.versions.migration()? };
     let mut filter = args.filter.wire();
     let (name, from) = (&args.name, migration.from_version);
     if filter.journeys.iter().any(|j| j != name) || filter.versions.iter().any(|v| *v != from) {
@@ -84,10 +82,7 @@ pub(super) async fn rollback(
         )));
     }
     let migration = args.mapping.migration(live, to)?;
-    let filter = v1::ExecutionFilter {
-        journeys: vec![name.clone()],
-        ..Default::default()
-    };
+    let filter = v1::ExecutionFilter { journeys: vec![name.clone()], ..Default::default() };
     show_plan(&client, name, (&migration, &filter), &args.run, output).await?;
     if !args.run.yes {
         output.talk(format_args!(

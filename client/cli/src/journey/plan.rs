@@ -48,10 +48,9 @@ fn tell(plan: &v1::PlanPublishResponse, output: &mut Output) {
     };
     let version = match (plan.unchanged, plan.published_before) {
         (true, _) => "this definition is already live".to_owned(),
-        (false, true) => format!(
-            "this definition is version {}, which would become live again",
-            plan.version
-        ),
+        (false, true) => {
+            format!("this definition is version {}, which would become live again", plan.version)
+        }
         (false, false) => format!("this definition would become version {}", plan.version),
     };
     output.data(format_args!("{}: {version}; {live}", plan.journey));
@@ -66,9 +65,8 @@ fn tell(plan: &v1::PlanPublishResponse, output: &mut Output) {
     ]);
     for stage in &plan.stages {
         let versions = stage.versions.iter();
-        let versions: Vec<String> = versions
-            .map(|v| format!("{}: {}", v.version, show::count(v.inside)))
-            .collect();
+        let versions: Vec<String> =
+            versions.map(|v| format!("{}: {}", v.version, show::count(v.inside))).collect();
         table.row([
             sign(stage.change).to_owned(),
             stage.stage.clone(),
@@ -79,12 +77,7 @@ fn tell(plan: &v1::PlanPublishResponse, output: &mut Output) {
     output.data(table);
     for stage in &plan.stages {
         for change in &stage.changes {
-            output.data(format_args!(
-                "  {} {}: {}",
-                sign(change.kind),
-                stage.stage,
-                change.text
-            ));
+            output.data(format_args!("  {} {}: {}", sign(change.kind), stage.stage, change.text));
         }
     }
     output.talk(&plan.summary);
@@ -117,9 +110,7 @@ fn plan_json(plan: &v1::PlanPublishResponse) -> Value {
     };
     let versions = |versions: &[v1::VersionInside]| -> Value {
         let versions = versions.iter();
-        versions
-            .map(|v| json!({ "version": v.version, "inside": v.inside }))
-            .collect()
+        versions.map(|v| json!({ "version": v.version, "inside": v.inside })).collect()
     };
     let stages = plan.stages.iter().map(|s| {
         json!({

@@ -33,12 +33,7 @@ pub(super) fn live(info: &v1::JourneyInfo) -> String {
     let live = info.live_version;
     info.rollout.map_or_else(
         || live.to_string(),
-        |rollout| {
-            format!(
-                "{live} ({}%, otherwise {})",
-                rollout.share, rollout.previous_version
-            )
-        },
+        |rollout| format!("{live} ({}%, otherwise {})", rollout.share, rollout.previous_version),
     )
 }
 
@@ -58,9 +53,7 @@ pub(super) async fn run(
             let problems: Vec<Value> = checked.problems.iter().map(json::problem).collect();
             output.value(&json!({ "published": false, "problems": problems }));
         }
-        return Err(CliError::no(format!(
-            "{file}: not published because of the problems above"
-        )));
+        return Err(CliError::no(format!("{file}: not published because of the problems above")));
     }
     let tests = args.tests.as_deref().map(read).transpose()?;
     let request = v1::PublishRequest {
@@ -74,11 +67,8 @@ pub(super) async fn run(
     };
     let answer = client.publish_version(request).await?;
     if output.json() {
-        let lagging: Vec<Value> = answer
-            .lagging
-            .iter()
-            .map(|l| json!({ "shard": l.shard, "why": l.why }))
-            .collect();
+        let lagging: Vec<Value> =
+            answer.lagging.iter().map(|l| json!({ "shard": l.shard, "why": l.why })).collect();
         let mut value = json!({
             "published": true, "journey": answer.journey, "version": answer.version, "unchanged": answer.unchanged,
             "live": answer.live, "lagging": lagging,
@@ -101,10 +91,7 @@ pub(super) async fn run(
             let (share, others) = (rollout.share, rollout.previous_version);
             format!(" for {share}% of entering customers; the others get version {others}")
         });
-        output.data(format_args!(
-            "{} version {} {how}{share}",
-            answer.journey, answer.version
-        ));
+        output.data(format_args!("{} version {} {how}{share}", answer.journey, answer.version));
         if let Some(ended) = answer.ended_rollout {
             output.talk(format_args!(
                 "this ended the rollout to {}%: all entering customers now get version {}",
@@ -112,10 +99,7 @@ pub(super) async fn run(
             ));
         }
         for lag in &answer.lagging {
-            output.talk(format_args!(
-                "shard {} is not using it yet: {}",
-                lag.shard, lag.why
-            ));
+            output.talk(format_args!("shard {} is not using it yet: {}", lag.shard, lag.why));
         }
     }
     Ok(Exit::Done)

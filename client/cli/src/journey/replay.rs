@@ -56,9 +56,7 @@ pub(super) async fn run(
             let problems: Vec<Value> = answer.problems.iter().map(json::problem).collect();
             output.value(&json!({ "problems": problems }));
         }
-        return Err(CliError::no(format!(
-            "{file}: not replayed because of the problems above"
-        )));
+        return Err(CliError::no(format!("{file}: not replayed because of the problems above")));
     };
     if output.json() {
         output.value(&replay_json(&answer, live, text));
@@ -75,11 +73,7 @@ fn tell(
     output: &mut Output,
 ) {
     let version = format!("version {}", answer.live_version);
-    let heads = [
-        ("", Align::Left),
-        (version.as_str(), Align::Right),
-        ("this text", Align::Right),
-    ];
+    let heads = [("", Align::Left), (version.as_str(), Align::Right), ("this text", Align::Right)];
     let mut table = Table::new(&heads);
     let mut row = |name: &str, live: u64, text: u64| {
         table.row([name.to_owned(), show::count(live), show::count(text)]);
@@ -94,9 +88,7 @@ fn tell(
     }
     for (name, [live, text]) in beside(live, text, |report| {
         let stages = report.stages.iter().filter(|s| !s.end);
-        stages
-            .map(|s| (format!("inside, in {}", s.stage), s.here))
-            .collect()
+        stages.map(|s| (format!("inside, in {}", s.stage), s.here)).collect()
     }) {
         row(&name, live, text);
     }

@@ -13,9 +13,7 @@ pub(super) async fn activate(
     output: &mut Output,
 ) -> Result<Exit, CliError> {
     let client = global.client().await?;
-    let response = client
-        .resume_journey(&args.name, args.discard_entries, args.by.name())
-        .await?;
+    let response = client.resume_journey(&args.name, args.discard_entries, args.by.name()).await?;
     let (waited, refused) = (response.waiting_customers, response.refused_entries);
     let info = response.journey.unwrap_or_default();
     if output.json() {
@@ -32,17 +30,14 @@ pub(super) async fn activate(
             true => "their entries are discarded",
             false => "they enter now, subject to the entry rules",
         };
-        output.talk(format_args!(
-            "{} {noun} waited to enter; {fate}",
-            count(waited)
-        ));
+        output.talk(format_args!("{} {noun} waited to enter; {fate}", count(waited)));
     }
     match response.cancelled_enrolments {
         0 => {}
         1 => output.talk("cancelled 1 waiting enrolment; see `sojourn batch list`"),
-        n => output.talk(format_args!(
-            "cancelled {n} waiting enrolments; see `sojourn batch list`"
-        )),
+        n => {
+            output.talk(format_args!("cancelled {n} waiting enrolments; see `sojourn batch list`"))
+        }
     }
     if refused > 0 {
         output.talk(format_args!("the hold refused {}", entries(refused)));
@@ -76,35 +71,19 @@ pub(super) async fn deactivate(
 }
 
 fn print(info: &v1::JourneyInfo, output: &mut Output) {
-    output.data(format_args!(
-        "{} is {}, {} active",
-        info.name,
-        describe(info),
-        count(info.active)
-    ));
+    output.data(format_args!("{} is {}, {} active", info.name, describe(info), count(info.active)));
 }
 
 fn entries(number: u64) -> String {
-    format!(
-        "{} {}",
-        count(number),
-        if number == 1 { "entry" } else { "entries" }
-    )
+    format!("{} {}", count(number), if number == 1 { "entry" } else { "entries" })
 }
 
 /// A journey's state, with the entries that it keeps waiting or has refused.
 pub(super) fn describe(info: &v1::JourneyInfo) -> String {
-    let state = if info.entries_wait {
-        "paused"
-    } else {
-        journey_state(info.state)
-    };
+    let state = if info.entries_wait { "paused" } else { journey_state(info.state) };
     let mut parts = vec![state.to_owned()];
     if info.waiting_customers > 0 && info.state() == v1::JourneyState::Held {
-        parts.push(format!(
-            "{} waiting to enter",
-            count(info.waiting_customers)
-        ));
+        parts.push(format!("{} waiting to enter", count(info.waiting_customers)));
     }
     if info.refused_entries > 0 {
         parts.push(format!("{} refused", entries(info.refused_entries)));

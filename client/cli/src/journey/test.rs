@@ -23,10 +23,7 @@ pub struct TestArgs {
 
 /// Finds a test file's journey from the file names.
 fn tested(file: &Path) -> Result<PathBuf, CliError> {
-    let name = file
-        .file_name()
-        .map(|n| n.to_string_lossy().into_owned())
-        .unwrap_or_default();
+    let name = file.file_name().map(|n| n.to_string_lossy().into_owned()).unwrap_or_default();
     let stem = [".test.yaml", ".test.yml", ".test.json"]
         .iter()
         .find_map(|ending| name.strip_suffix(ending));
@@ -38,11 +35,7 @@ fn tested(file: &Path) -> Result<PathBuf, CliError> {
                 return Ok(candidate);
             }
         }
-        tried.push(
-            file.with_file_name(format!("{stem}.yaml"))
-                .display()
-                .to_string(),
-        );
+        tried.push(file.with_file_name(format!("{stem}.yaml")).display().to_string());
     }
     Err(CliError::usage(format!(
         "{}: cannot tell which journey it tests: found no {}; specify one with --journey FILE",
@@ -94,11 +87,7 @@ pub(super) fn run(args: &TestArgs, output: &mut Output) -> Result<Exit, CliError
                 continue;
             }
             let word = if ok { "passed" } else { "FAILED" };
-            output.data(format_args!(
-                "{word}  {} ({})",
-                test.name,
-                count_of(test.steps, "step")
-            ));
+            output.data(format_args!("{word}  {} ({})", test.name, count_of(test.steps, "step")));
             for failure in &test.failures {
                 output.data(format_args!(
                     "    {}:{}: step {}: {}",

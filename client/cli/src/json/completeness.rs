@@ -85,9 +85,8 @@ where
         let message = sample(path, is_second).transcode_to::<M>();
         to_json(&message.expect("the same schema"))
     };
-    let (shown, hidden): (Vec<_>, Vec<_>) = leaves(&root, &[])
-        .into_iter()
-        .partition(|path| output(path, false) != output(path, true));
+    let (shown, hidden): (Vec<_>, Vec<_>) =
+        leaves(&root, &[]).into_iter().partition(|path| output(path, false) != output(path, true));
     let outermost = |path: &Vec<FieldDescriptor>| {
         let is_hidden = |end: &usize| !shown.iter().any(|other| other.starts_with(&path[..=*end]));
         let field = &path[(0..path.len()).find(is_hidden)?];

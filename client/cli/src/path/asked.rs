@@ -105,11 +105,7 @@ pub(super) struct Wanted<'a> {
 
 impl<'a> Wanted<'a> {
     pub fn of(names: &'a str) -> Wanted<'a> {
-        Wanted {
-            names,
-            top: None,
-            cases: None,
-        }
+        Wanted { names, top: None, cases: None }
     }
 }
 
@@ -269,10 +265,7 @@ impl LogArgs {
         let query = definition.iter().fold(query, |query, d| d.asked(query));
         let asked = definition.as_ref().map(|definition| {
             let conditions = Conditions::read(definition.conditions());
-            conditions.map(|conditions| read::Asked {
-                definition,
-                conditions,
-            })
+            conditions.map(|conditions| read::Asked { definition, conditions })
         });
         let asked = asked.transpose().map_err(|why| {
             let name = self.definition.as_deref().unwrap_or_default();
@@ -280,19 +273,9 @@ impl LogArgs {
         })?;
         let asked = asked.filter(|asked| !asked.conditions.is_empty());
         let files = [&[path.to_owned()], &self.more[..]].concat();
-        let (log, left_out) = read::log(
-            &files,
-            &query,
-            &self.mapping,
-            called,
-            asked.as_ref(),
-            output,
-        )?;
-        let opened = Opened {
-            log,
-            query,
-            left_out,
-        };
+        let (log, left_out) =
+            read::log(&files, &query, &self.mapping, called, asked.as_ref(), output)?;
+        let opened = Opened { log, query, left_out };
         Ok((opened, definition))
     }
 
@@ -339,17 +322,13 @@ impl LogArgs {
         }
         let Some(path) = &self.log else {
             let file = self.definition.as_deref().map(Path::new);
-            let text = file
-                .filter(|path| path.is_file())
-                .map(text_of)
-                .transpose()?;
+            let text = file.filter(|path| path.is_file()).map(text_of).transpose()?;
             let paths = match (&text, &self.definition, &self.stages_of) {
                 (Some(text), ..) => Paths::OfText(text),
                 (None, Some(name), _) => Paths::Of(name),
-                (None, None, Some(journey)) => Paths::Stages {
-                    journey,
-                    version: self.journey_version.unwrap_or_default(),
-                },
+                (None, None, Some(journey)) => {
+                    Paths::Stages { journey, version: self.journey_version.unwrap_or_default() }
+                }
                 (None, None, None) => Paths::All,
             };
             return of_server(names, &config, paths, self, global, output).await;
@@ -413,11 +392,7 @@ async fn model(name: &str, global: &GlobalOpts) -> Result<Model, CliError> {
         text_of(path)?
     } else {
         let client = global.client().await?;
-        client
-            .journey(name, None)
-            .await
-            .map_err(CliError::reading)?
-            .text
+        client.journey(name, None).await.map_err(CliError::reading)?.text
     };
     let checked = Journey::compile_published(&text).map_err(|problems| {
         let first = problems.first().map(ToString::to_string);
@@ -440,21 +415,13 @@ async fn of_server(
     let audience = args.audience.as_deref();
     let mut answer = match args.messages {
         true => Box::pin(client.path_report_with_messages(&asked, &config, paths, audience)).await,
-        false => {
-            client
-                .path_report_within(&asked, &config, paths, audience)
-                .await
-        }
+        false => client.path_report_within(&asked, &config, paths, audience).await,
     };
     // Older servers have no `warnings` report, so retry without it.
-    if answer
-        .as_ref()
-        .is_err_and(|e| sojourn_proto::legacy::lacks_report(&e.to_string(), WARNINGS))
+    if answer.as_ref().is_err_and(|e| sojourn_proto::legacy::lacks_report(&e.to_string(), WARNINGS))
     {
         asked = names.to_owned();
-        answer = client
-            .path_report_within(&asked, &config, paths, audience)
-            .await;
+        answer = client.path_report_within(&asked, &config, paths, audience).await;
     }
     let answer = answer.map_err(CliError::reading)?;
     output.missing(&answer.missing_shards);
@@ -465,10 +432,7 @@ async fn of_server(
         ));
     }
     let found: Value = serde_json::from_str(&answer.report).map_err(|e| {
-        CliError::new(
-            Exit::Bug,
-            format!("the server's report is not valid JSON: {e}"),
-        )
+        CliError::new(Exit::Bug, format!("the server's report is not valid JSON: {e}"))
     })?;
     Ok(match is_one_report(&asked) {
         true => json!({ asked: found }),

@@ -31,9 +31,7 @@ pub(super) fn run(args: &AttributionArgs, output: &mut Output) -> Result<Exit, C
     let failed = |e: &dyn std::fmt::Display| CliError::no(format!("{}: {e}", args.file.display()));
     // Finding the optional columns takes several attempts, and a pipe can be read only once.
     let copy = copy_of_pipe(&args.file).map_err(|e| failed(&e))?;
-    let file = copy
-        .as_ref()
-        .map_or(args.file.as_path(), NamedTempFile::path);
+    let file = copy.as_ref().map_or(args.file.as_path(), NamedTempFile::path);
     let (mut reader, counts) = open(file, &args.mapping)?;
     let mut touches = Touches::new(counts[2].is_some());
     let mut left_out = LeftOut::default();
@@ -78,26 +76,17 @@ fn open(file: &Path, flags: &MappingArgs) -> Result<(Reader, Columns), CliError>
     let plain = |name: &str| name.strip_suffix(":number").unwrap_or(name).to_owned();
     let given = mapping.data.take();
     let mut open = |columns: Columns| {
-        let numbers = columns
-            .iter()
-            .flatten()
-            .map(|name| format!("{name}:number"));
+        let numbers = columns.iter().flatten().map(|name| format!("{name}:number"));
         mapping.data = Some(numbers.collect());
         mapping.open(file).map(|reader| (reader, columns))
     };
     if let Some(given) = given {
-        return Ok(open(
-            [0, 1, 2].map(|at| given.get(at).map(|name| plain(name))),
-        )?);
+        return Ok(open([0, 1, 2].map(|at| given.get(at).map(|name| plain(name))))?);
     }
     let columns = |nulls: Option<&str>, value: Option<&str>| {
         [Some(CONVERSIONS), nulls, value].map(|name| name.map(str::to_owned))
     };
-    for (nulls, value) in [
-        (Some(NULLS), Some(VALUE)),
-        (Some(NULLS), None),
-        (None, Some(VALUE)),
-    ] {
+    for (nulls, value) in [(Some(NULLS), Some(VALUE)), (Some(NULLS), None), (None, Some(VALUE))] {
         match open(columns(nulls, value)) {
             Err(OpenError::Mapping(_)) => {}
             opened => return Ok(opened?),

@@ -42,11 +42,7 @@ pub(super) async fn run(
     }
     let found = found.read(&key::COMPARE)?;
     let cases = found.cases;
-    let others = if args.with.is_empty() {
-        "others"
-    } else {
-        "in the second"
-    };
+    let others = if args.with.is_empty() { "others" } else { "in the second" };
     output.data(format_args!(
         "{} {} in the first group, {} {others}",
         count(cases[0]),
@@ -74,18 +70,10 @@ type Row = ([Option<f64>; 2], String);
 fn group_differences(found: &Comparison) -> Table {
     let mut table = empty_table();
     if let Some(goal) = found.goal.as_ref().filter(|goal| goal.differs) {
-        add(
-            &mut table,
-            percent,
-            [(goal.share, "reach a goal".to_owned())],
-        );
+        add(&mut table, percent, [(goal.share, "reach a goal".to_owned())]);
     }
     if found.duration.differs {
-        add(
-            &mut table,
-            span,
-            [(found.duration.median, "median path duration".to_owned())],
-        );
+        add(&mut table, span, [(found.duration.median, "median path duration".to_owned())]);
     }
     let activities = found.activities.iter().filter(|one| one.having.differs);
     let activities = activities.map(|one| (one.having.share, format!("have {}", one.activity)));
@@ -104,11 +92,7 @@ pub(super) fn period_differences(found: &Drift) -> Table {
 }
 
 fn empty_table() -> Table {
-    Table::new(&[
-        ("first", Align::Right),
-        ("second", Align::Right),
-        ("", Align::Left),
-    ])
+    Table::new(&[("first", Align::Right), ("second", Align::Right), ("", Align::Left)])
 }
 
 fn add_steps(table: &mut Table, steps: &[&StepDifference], stalls: &[Stall]) {

@@ -46,10 +46,7 @@ pub(super) async fn run(
     for PairCount(from, to, times) in check.bad_edges {
         steps.push((times, format!("{from} → {to}")));
     }
-    for (ends, words) in [
-        (check.bad_starts, "start with"),
-        (check.bad_ends, "end with"),
-    ] {
+    for (ends, words) in [(check.bad_starts, "start with"), (check.bad_ends, "end with")] {
         for (activity, times) in ends {
             steps.push((times, format!("{words} {activity}")));
         }

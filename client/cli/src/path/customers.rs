@@ -46,30 +46,17 @@ pub(super) fn show(found: &Found, output: &mut Output) -> Result<(), CliError> {
             last_event.chars().take(19).collect(),
             span(row.duration_s),
         ];
-        let values = vars
-            .iter()
-            .map(|name| row.vars.get(*name).cloned().unwrap_or_default());
+        let values = vars.iter().map(|name| row.vars.get(*name).cloned().unwrap_or_default());
         table.row(own.into_iter().chain(values));
     }
     output.data(table);
     if customers > 0 && customers != total {
-        let noun = if customers == 1 {
-            "customer"
-        } else {
-            "customers"
-        };
-        output.talk(format_args!(
-            "{} paths of {} {noun}",
-            count(total),
-            count(customers)
-        ));
+        let noun = if customers == 1 { "customer" } else { "customers" };
+        output.talk(format_args!("{} paths of {} {noun}", count(total), count(customers)));
     }
     let more = total - rows.len() as u64;
     if more > 0 {
-        output.talk(format_args!(
-            "{} more; raise --top to see them",
-            count(more)
-        ));
+        output.talk(format_args!("{} more; raise --top to see them", count(more)));
     }
     Ok(())
 }

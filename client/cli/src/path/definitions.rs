@@ -20,12 +20,7 @@ pub struct PublishArgs {
     #[arg(long, value_name = "NAME", conflicts_with = "file")]
     draft: Option<String>,
     /// Note to store with the version
-    #[arg(
-        long,
-        default_value = "",
-        hide_default_value = true,
-        value_name = "TEXT"
-    )]
+    #[arg(long, default_value = "", hide_default_value = true, value_name = "TEXT")]
     note: String,
     #[command(flatten)]
     actor: ActorArgs,
@@ -137,19 +132,12 @@ pub(super) async fn merge(
     }
     let mut all = Vec::new();
     for name in &args.names {
-        let found = client
-            .path_definition(name)
-            .await
-            .map_err(CliError::reading)?;
+        let found = client.path_definition(name).await.map_err(CliError::reading)?;
         all.push(Definition::read(&found.text).map_err(|e| CliError::no(format!("{name}: {e}")))?);
     }
-    let text = Definition::merged(&args.into, &all)
-        .map_err(CliError::no)?
-        .text();
+    let text = Definition::merged(&args.into, &all).map_err(CliError::no)?.text();
     let note = format!("merged from {}", args.names.join(", "));
-    let answer = client
-        .publish_paths(&text, &note, args.actor.name())
-        .await?;
+    let answer = client.publish_paths(&text, &note, args.actor.name()).await?;
     if output.json() {
         output.value(&to_json(&answer.definition.unwrap_or_default()));
     } else {
@@ -211,10 +199,7 @@ pub(super) async fn print(
         put::print(&put::get(&client, &args.name).await?, output);
         return Ok(());
     }
-    let found = client
-        .path_definition(&args.name)
-        .await
-        .map_err(CliError::reading)?;
+    let found = client.path_definition(&args.name).await.map_err(CliError::reading)?;
     if output.json() {
         let mut value = to_json(&found);
         value["text"] = found.text.into();
@@ -263,11 +248,7 @@ pub(super) async fn change(
 }
 
 fn state(definition: &PathDefinition) -> &'static str {
-    if definition.active {
-        "active"
-    } else {
-        "inactive"
-    }
+    if definition.active { "active" } else { "inactive" }
 }
 
 fn to_json(definition: &PathDefinition) -> Value {

@@ -56,9 +56,7 @@ pub(super) async fn run(
             let compiled = checked.map_err(|problems| {
                 let first = problems.first().map(ToString::to_string);
                 let first = first.unwrap_or_default();
-                CliError::no(format!(
-                    "cannot generate a journey from these paths: {first}"
-                ))
+                CliError::no(format!("cannot generate a journey from these paths: {first}"))
             })?;
             let compiled = Arc::new(compiled.compiled);
             let proof = draft.prove(log, |signals| replay::stages(&compiled, signals));
@@ -72,11 +70,8 @@ pub(super) async fn run(
             let answer = answer.await.map_err(CliError::reading)?;
             output.missing(&answer.missing_shards);
             let proof = answer.proof.unwrap_or_default();
-            let proof = Proof {
-                customers: proof.customers,
-                same: proof.same,
-                stopped: proof.stopped,
-            };
+            let proof =
+                Proof { customers: proof.customers, same: proof.same, stopped: proof.stopped };
             (answer.text, proof)
         }
     };
@@ -90,11 +85,7 @@ struct ProofText(Proof);
 
 impl std::fmt::Display for ProofText {
     fn fmt(&self, to: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        let Proof {
-            customers,
-            same,
-            stopped,
-        } = self.0;
+        let Proof { customers, same, stopped } = self.0;
         write!(
             to,
             "{} of {} customers who took these paths take the same route through the journey",

@@ -63,9 +63,7 @@ pub(super) fn run(args: &ExportArgs, output: &mut Output) -> Result<(), CliError
         return Err(CliError::usage(text));
     }
     if args.to == ExportFormat::Xlsx && output.terminal() && io::stdout().is_terminal() {
-        return Err(CliError::usage(
-            "a workbook cannot be shown in a terminal; add > FILE.xlsx",
-        ));
+        return Err(CliError::usage("a workbook cannot be shown in a terminal; add > FILE.xlsx"));
     }
     let mapping = read::mapping_of_all(&args.log, &Query::default(), &args.mapping)?;
     let failed = |e: &dyn std::fmt::Display| CliError::no(format!("{}: {e}", args.log.display()));
@@ -80,26 +78,14 @@ pub(super) fn run(args: &ExportArgs, output: &mut Output) -> Result<(), CliError
         cases: (outline.format() != Format::Csv).then(HashMap::new),
     };
     let mut left_out = read::LeftOut::default();
-    let mut spool = Spool::new(true)
-        .with_stage_columns(&mapping.stage_columns)
-        .by_customer();
+    let mut spool = Spool::new(true).with_stage_columns(&mapping.stage_columns).by_customer();
     let mut repeated = 0;
     while let Some(row) = events.reader.next_row().map_err(|e| failed(&e))? {
-        if mapping.id.is_some()
-            && row
-                .signal
-                .as_ref()
-                .is_ok_and(|signal| spool.has_id_of(signal))
-        {
+        if mapping.id.is_some() && row.signal.as_ref().is_ok_and(|signal| spool.has_id_of(signal)) {
             repeated += 1;
             continue;
         }
-        match row
-            .signal
-            .as_ref()
-            .map_err(Clone::clone)
-            .and_then(|signal| events.event(signal))
-        {
+        match row.signal.as_ref().map_err(Clone::clone).and_then(|signal| events.event(signal)) {
             Ok(event) => {
                 outline.see(&event);
                 spool.push(0, &row).map_err(|e| failed(&e))?;
@@ -168,10 +154,8 @@ impl Events {
             b"" => Map::new(),
             json => serde_json::from_slice(json).unwrap_or_default(),
         };
-        let mut attributes: Vec<Attribute> = data
-            .into_iter()
-            .map(|(name, value)| self.attribute(name, value))
-            .collect();
+        let mut attributes: Vec<Attribute> =
+            data.into_iter().map(|(name, value)| self.attribute(name, value)).collect();
         let case = match &mut self.cases {
             Some(cases) => take_case(cases, name, &mut attributes),
             None => Arc::new(Case::new(name.as_str())),
@@ -202,14 +186,8 @@ fn take_case(
     attributes: &mut Vec<Attribute>,
 ) -> Arc<Case> {
     let of_case = |attribute: &Attribute| {
-        let key = attribute
-            .key
-            .strip_prefix(key::OF_CASE)
-            .filter(|key| *key != key::ACTIVITY)?;
-        Some(Attribute {
-            key: key.to_owned(),
-            value: attribute.value.clone(),
-        })
+        let key = attribute.key.strip_prefix(key::OF_CASE).filter(|key| *key != key::ACTIVITY)?;
+        Some(Attribute { key: key.to_owned(), value: attribute.value.clone() })
     };
     let case = cases.get(name).cloned().unwrap_or_else(|| {
         let case = Arc::new(Case {

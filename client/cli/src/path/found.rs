@@ -12,8 +12,7 @@ pub(super) struct Found(pub Value);
 
 impl Found {
     pub fn read<T: DeserializeOwned>(&self, key: &Key<T>) -> Result<T, CliError> {
-        key.read(&self.0)
-            .map_err(|error| CliError::new(Exit::Bug, error.to_string()))
+        key.read(&self.0).map_err(|error| CliError::new(Exit::Bug, error.to_string()))
     }
 
     /// One report, as it was received.

@@ -52,9 +52,8 @@ pub(super) fn graph(found: &Found, edges: usize, format: GraphFormat) -> Result<
         writer.node(&format!("a{number}"), &[name, &count(events)]);
     }
     for (edge, counts) in [("begin", &starts), ("end", &ends)] {
-        let drawn = counts
-            .iter()
-            .filter_map(|(name, cases)| Some((numbers.get(name.as_str())?, cases)));
+        let drawn =
+            counts.iter().filter_map(|(name, cases)| Some((numbers.get(name.as_str())?, cases)));
         for (at, (number, cases)) in drawn.enumerate() {
             if at == 0 {
                 writer.end(edge);
@@ -73,10 +72,7 @@ pub(super) fn graph(found: &Found, edges: usize, format: GraphFormat) -> Result<
         let median = span(row.timings.median.unwrap_or_default());
         writer.edge(&id(&row.from), &id(&row.to), &format!("{times}, {median}"));
     }
-    Ok(Graph {
-        text: writer.finish(),
-        left_out,
-    })
+    Ok(Graph { text: writer.finish(), left_out })
 }
 
 struct Writer {

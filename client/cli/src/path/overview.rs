@@ -82,10 +82,7 @@ fn waits(bottlenecks: Bottlenecks, top: usize) -> Table {
 }
 
 fn ends(dropoff: BTreeMap<String, Dropoff>, cases: u64, top: usize) -> Table {
-    let mut ends: Vec<_> = dropoff
-        .into_iter()
-        .filter(|(_, row)| row.ends > 0)
-        .collect();
+    let mut ends: Vec<_> = dropoff.into_iter().filter(|(_, row)| row.ends > 0).collect();
     ends.sort_by(|a, b| b.1.ends.cmp(&a.1.ends).then_with(|| a.0.cmp(&b.0)));
     let has_progress = ends.iter().any(|(_, row)| row.in_progress.is_some());
     let mut columns = vec![("cases", Align::Right), ("share", Align::Right)];

@@ -94,10 +94,7 @@ fn cause(message: &str) -> String {
             _ => {}
         }
     }
-    rest.split_whitespace()
-        .take(WORDS)
-        .collect::<Vec<_>>()
-        .join(" ")
+    rest.split_whitespace().take(WORDS).collect::<Vec<_>>().join(" ")
 }
 
 /// The signal data that a definition needs.
@@ -153,20 +150,14 @@ pub(super) fn log(
     for (_, mapping) in &mut inputs {
         mapping.type_names = type_names.clone();
     }
-    let has_ids = inputs
-        .iter()
-        .any(|(_, mapping)| mapping.id.is_some() || !mapping.without_ids);
+    let has_ids = inputs.iter().any(|(_, mapping)| mapping.id.is_some() || !mapping.without_ids);
     let start = || {
         let mut log = match &keys.start {
             Some(_) => LogBuilder::with_start(),
             None => LogBuilder::default(),
         };
         log.variables(properties.iter().map(|(name, _)| name.clone()));
-        Loaded {
-            log,
-            left_out: LeftOut::default(),
-            ids: has_ids.then(Ids::default),
-        }
+        Loaded { log, left_out: LeftOut::default(), ids: has_ids.then(Ids::default) }
     };
     let add = |loaded: &mut Loaded, row: Row| {
         if let (Some(ids), Ok(signal)) = (&mut loaded.ids, &row.signal)
@@ -200,15 +191,9 @@ pub(super) fn log(
         for note in reader.notes() {
             output.talk(format_args!("{}: {note}", path.display()));
         }
-        titles.extend(
-            reader
-                .titles()
-                .map(|(kind, title)| (kind.to_owned(), title.to_owned())),
-        );
+        titles.extend(reader.titles().map(|(kind, title)| (kind.to_owned(), title.to_owned())));
     }
-    let has_stage_columns = inputs
-        .iter()
-        .any(|(_, mapping)| !mapping.stage_columns.is_empty());
+    let has_stage_columns = inputs.iter().any(|(_, mapping)| !mapping.stage_columns.is_empty());
     if course.is_newest_first() && course.ties() > 0 && !has_stage_columns {
         if files.iter().all(|path| path.is_file()) {
             output.talk("the newest rows come first, so events with equal times are read from the bottom up");
@@ -230,36 +215,19 @@ pub(super) fn log(
         }
     }
 
-    let Loaded {
-        mut log,
-        left_out,
-        ids,
-    } = loaded;
+    let Loaded { mut log, left_out, ids } = loaded;
     left_out.tell("event", output);
     tell_repeated(ids.map_or(0, |ids| ids.repeated), output);
-    log.titles(
-        titles
-            .iter()
-            .map(|(kind, title)| (kind.as_str(), title.as_str())),
-    );
+    log.titles(titles.iter().map(|(kind, title)| (kind.as_str(), title.as_str())));
     if called == Called::Titles {
         log.show_titles();
     }
     let log = log.build();
     if log.events() == 0 {
-        let names: Vec<String> = files
-            .iter()
-            .map(|path| path.display().to_string())
-            .collect();
-        return Err(CliError::no(format!(
-            "{}: it has no valid events",
-            names.join(", ")
-        )));
+        let names: Vec<String> = files.iter().map(|path| path.display().to_string()).collect();
+        return Err(CliError::no(format!("{}: it has no valid events", names.join(", "))));
     }
-    Ok((
-        sojourn_paths::report::excluding(&log, &query.exclude),
-        left_out,
-    ))
+    Ok((sojourn_paths::report::excluding(&log, &query.exclude), left_out))
 }
 
 /// The name and the expression of each property to read. Reports warn about a variable that is not declared.
@@ -397,22 +365,15 @@ impl<'a> Keys<'a> {
         let text = |key: &str| {
             let nested = || {
                 let (first, rest) = key.split_once('.')?;
-                rest.split('.')
-                    .try_fold(data.get(first)?, |value, key| value.get(key))
+                rest.split('.').try_fold(data.get(first)?, |value, key| value.get(key))
             };
-            data.get(key)
-                .or_else(nested)
-                .and_then(Value::as_str)
-                .unwrap_or_default()
+            data.get(key).or_else(nested).and_then(Value::as_str).unwrap_or_default()
         };
         let mut activity = signal.kind().to_owned();
         let mut transition = "";
         if let Some((key, wanted)) = &self.lifecycle {
             transition = text(key);
-            if wanted
-                .as_ref()
-                .is_some_and(|w| *w != transition.to_lowercase())
-            {
+            if wanted.as_ref().is_some_and(|w| *w != transition.to_lowercase()) {
                 return Ok(false);
             }
         }
@@ -441,16 +402,10 @@ impl<'a> Keys<'a> {
         };
         let identifiers = signal.identifiers();
         let case = identifiers.first().ok_or_else(|| missing("case"))?;
-        let event = Event {
-            case: &case.value,
-            activity: &activity,
-            time: time.as_microsecond(),
-            start,
-        };
-        log.add(&event).map_err(|e| RowError {
-            column: "activity".to_owned(),
-            message: e.to_string(),
-        })?;
+        let event =
+            Event { case: &case.value, activity: &activity, time: time.as_microsecond(), start };
+        log.add(&event)
+            .map_err(|e| RowError { column: "activity".to_owned(), message: e.to_string() })?;
         Ok(true)
     }
 }

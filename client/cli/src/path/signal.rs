@@ -59,16 +59,10 @@ pub(super) async fn run(
         let text = "this would be sent to everybody: add --filter, --since or --until";
         return Err(CliError::usage(text));
     }
-    let wanted = Wanted {
-        cases: Some(MOST),
-        ..Wanted::of(key::CASES.name())
-    };
+    let wanted = Wanted { cases: Some(MOST), ..Wanted::of(key::CASES.name()) };
     let asked = args.log.asked(global).await?;
     let found = args.log.reports_on(asked, wanted, global, output).await?;
-    let is_doubtful = found
-        .warnings()?
-        .iter()
-        .any(|warning| warning.affects_filter);
+    let is_doubtful = found.warnings()?.iter().any(|warning| warning.affects_filter);
     if is_doubtful && args.yes && !args.allow_unknown {
         return Err(CliError::usage(
             "nothing was sent, because the filter names something that no path has and may select the wrong customers; \
@@ -87,11 +81,8 @@ pub(super) async fn run(
         return Ok(Exit::Done);
     }
     if !args.yes {
-        let flags = if is_doubtful && !args.allow_unknown {
-            "--yes and --allow-unknown"
-        } else {
-            "--yes"
-        };
+        let flags =
+            if is_doubtful && !args.allow_unknown { "--yes and --allow-unknown" } else { "--yes" };
         output.data(format_args!(
             "{total} customers would get {}; add {flags} to send it",
             args.kind
@@ -144,9 +135,7 @@ pub(super) async fn run(
     if output.json() {
         output.value(&json!({ "customers": customers.len(), "fates": fates, "failed": left }));
     } else {
-        let fates = fates
-            .iter()
-            .map(|(fate, n)| format!("{} {fate}", count(*n)));
+        let fates = fates.iter().map(|(fate, n)| format!("{} {fate}", count(*n)));
         let fates: Vec<String> = fates.collect();
         output.data(format_args!("{total} customers: {}", fates.join(", ")));
     }

@@ -27,22 +27,14 @@ pub(super) async fn run(
     } else {
         output.data(describe(&test));
     }
-    Ok(if test.refusal.is_empty() {
-        Exit::Done
-    } else {
-        Exit::No
-    })
+    Ok(if test.refusal.is_empty() { Exit::Done } else { Exit::No })
 }
 
 fn describe(test: &LoginTest) -> String {
     let table = |columns: [&str; 3]| Table::new(&columns.map(|title| (title, Align::Left)));
     let mut claims = table(["claim", "from", "value"]);
     for claim in &test.claims {
-        let source = if claim.from_user_info {
-            "user info"
-        } else {
-            "ID token"
-        };
+        let source = if claim.from_user_info { "user info" } else { "ID token" };
         claims.row([claim.name.as_str(), source, claim.json.as_str()]);
     }
     let mut sections = vec![claims.to_string()];

@@ -74,10 +74,7 @@ impl<'a> Customers<'a> {
         let signal = row.signal.and_then(|signal| {
             let converted = converted(&signal)?;
             let key = self.simulation.key_for(&converted.identifiers);
-            key.map_err(|message| RowError {
-                column: "identifiers".to_owned(),
-                message,
-            })?;
+            key.map_err(|message| RowError { column: "identifiers".to_owned(), message })?;
             Ok((converted, signal))
         });
         let (converted, signal) = match signal {
@@ -97,11 +94,7 @@ impl<'a> Customers<'a> {
         }
         let outcome = self.simulation.signal(&converted);
         let first = strongest(outcome.parts.iter().map(|p| p.fate.word())).unwrap_or("no_match");
-        let id = hash((
-            converted.identifiers.first(),
-            &converted.source,
-            &converted.id,
-        ));
+        let id = hash((converted.identifiers.first(), &converted.source, &converted.id));
         let content = content_of(&signal);
         if !outcome.duplicate {
             self.counted.summary.done(first, first);
@@ -126,9 +119,7 @@ impl<'a> Customers<'a> {
             self.simulation.advance(end);
         }
         self.counted.actions += self.simulation.actions().len();
-        self.counted
-            .troubles
-            .extend_from_slice(self.simulation.troubles());
+        self.counted.troubles.extend_from_slice(self.simulation.troubles());
         for (audience, count) in self.simulation.member_counts() {
             *self.counted.members.entry(audience).or_default() += count;
         }

@@ -17,10 +17,7 @@ pub(super) struct Types {
 impl Types {
     /// `named` has the types that journeys use.
     pub fn new(named: BTreeSet<String>) -> Types {
-        Types {
-            named,
-            others: BTreeMap::new(),
-        }
+        Types { named, others: BTreeMap::new() }
     }
 
     pub fn see(&mut self, kind: &str) {
@@ -74,28 +71,14 @@ mod tests {
     fn a_type_that_is_nearly_named_is_reported() {
         let named = ["bank.A_SENT", "shop.order-paid"].map(str::to_owned);
         let mut types = Types::new(named.into());
-        for kind in [
-            "bank.A_SENT",
-            "A_SENT",
-            "A_SENT",
-            "Shop.Order.Paid",
-            "shop.order",
-            "A",
-        ] {
+        for kind in ["bank.A_SENT", "A_SENT", "A_SENT", "Shop.Order.Paid", "shop.order", "A"] {
             types.see(kind);
         }
         let found: Vec<_> = types.misses().collect();
-        let expected = [
-            ("A_SENT", 2, "bank.A_SENT"),
-            ("Shop.Order.Paid", 1, "shop.order-paid"),
-        ];
+        let expected = [("A_SENT", 2, "bank.A_SENT"), ("Shop.Order.Paid", 1, "shop.order-paid")];
         assert_eq!(found, expected);
         let (mut output, captured) = Output::captured();
         types.tell(&mut output);
-        assert!(
-            captured
-                .talk()
-                .contains("but bank.A_SENT; is --type-prefix bank. missing?")
-        );
+        assert!(captured.talk().contains("but bank.A_SENT; is --type-prefix bank. missing?"));
     }
 }

@@ -73,9 +73,7 @@ pub(super) async fn restore(
 ) -> Result<Exit, CliError> {
     let (name, revision) = (&args.name, args.revision);
     let client = global.client().await?;
-    let saved = client
-        .restore_template(name, revision, args.actor.name())
-        .await?;
+    let saved = client.restore_template(name, revision, args.actor.name()).await?;
     if output.json() {
         output.value(&super::to_json(&saved.template.unwrap_or_default()));
     } else {

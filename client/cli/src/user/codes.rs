@@ -43,12 +43,7 @@ pub(super) async fn run(
                 false => String::new(),
             };
             let (key, code) = set_up(client, &person.email, output).await?;
-            let request = EnableOneTimeCodesRequest {
-                password,
-                key,
-                code,
-                current_code,
-            };
+            let request = EnableOneTimeCodesRequest { password, key, code, current_code };
             Some(client.enable_one_time_codes(request).await?)
         }
         CodesCommand::Disable | CodesCommand::Recovery if !status.enabled => {
@@ -108,11 +103,8 @@ pub(crate) async fn set_up(
 /// Draws a QR code with two modules in each character, in black on white whatever the terminal's colours.
 fn draw(rows: &[String]) -> String {
     let is_dark = |row: usize, column: usize| {
-        let module = || {
-            rows.get(row.checked_sub(MARGIN)?)?
-                .as_bytes()
-                .get(column.checked_sub(MARGIN)?)
-        };
+        let module =
+            || rows.get(row.checked_sub(MARGIN)?)?.as_bytes().get(column.checked_sub(MARGIN)?);
         module() == Some(&b'1')
     };
     let size = rows.len() + 2 * MARGIN;

@@ -54,10 +54,7 @@ pub(crate) async fn login(
 ) -> Result<Exit, CliError> {
     let client = anonymous(global)?;
     let options = client.login_options().await.map_err(CliError::reading)?;
-    let mut request = LoginRequest {
-        client: DEVICE.to_owned(),
-        ..Default::default()
-    };
+    let mut request = LoginRequest { client: DEVICE.to_owned(), ..Default::default() };
     if args.browser || (options.provider_only && args.email.is_none()) {
         output.talk(format_args!(
             "Open {}/login/cli in any browser, and paste the code that it shows.",
@@ -99,12 +96,7 @@ pub(super) async fn accept(
             .map_err(|error| CliError::usage(format!("cannot read {}: {error}", file.display())))?,
         None => prompt::secret("Invitation link or code").await?,
     };
-    let code = link
-        .trim()
-        .rsplit('#')
-        .next()
-        .unwrap_or_default()
-        .to_owned();
+    let code = link.trim().rsplit('#').next().unwrap_or_default().to_owned();
     let invitation = client.invitation(&code).await.map_err(CliError::reading)?;
     let email = match args.email {
         None if invitation.email.is_empty() => prompt::line("Email").await?,
@@ -144,14 +136,12 @@ async fn second_factor(
     match refusal.cause() {
         "code_required" => {
             let code =
-                prompt::secret(codes::CODE_PROMPT)
-                    .await
-                    .map_err(|error| match error.exit {
-                        Exit::Usage => CliError::no(
-                            "a one-time code is required; give it on the line after the password",
-                        ),
-                        _ => error,
-                    })?;
+                prompt::secret(codes::CODE_PROMPT).await.map_err(|error| match error.exit {
+                    Exit::Usage => CliError::no(
+                        "a one-time code is required; give it on the line after the password",
+                    ),
+                    _ => error,
+                })?;
             Ok((String::new(), code))
         }
         "code_setup_required" => {
@@ -216,11 +206,7 @@ pub(crate) async fn logout(global: &GlobalOpts, output: &mut Output) -> Result<E
     let server = global.server.join(",");
     let token = credentials::find(&server)?;
     if let Some(token) = &token {
-        let ended = builder(global)
-            .token(token.as_str())
-            .connect_lazy()?
-            .logout()
-            .await;
+        let ended = builder(global).token(token.as_str()).connect_lazy()?.logout().await;
         credentials::remove(&server)?;
         if let Err(error) = ended
             && !error.is_unauthenticated()
@@ -236,11 +222,7 @@ pub(crate) async fn logout(global: &GlobalOpts, output: &mut Output) -> Result<E
     if output.json() {
         output.value(&serde_json::json!({ "logged_out": token.is_some() }));
     } else {
-        output.talk(if token.is_some() {
-            "logged out"
-        } else {
-            "you were not logged in"
-        });
+        output.talk(if token.is_some() { "logged out" } else { "you were not logged in" });
     }
     Ok(Exit::Done)
 }

@@ -85,10 +85,7 @@ pub(super) async fn run(
                 ));
             }
         }
-        OffboardingCommand::Disable {
-            person: PersonArgs { person, place },
-            revoke_tokens,
-        } => {
+        OffboardingCommand::Disable { person: PersonArgs { person, place }, revoke_tokens } => {
             let disabled = client.disable_person(place.name(global), &person, revoke_tokens);
             let disabled = disabled.await?;
             let person = disabled.person.unwrap_or_default();
@@ -98,10 +95,7 @@ pub(super) async fn run(
                 value["person"] = to_json(&person);
                 output.value(&value);
             } else {
-                output.talk(format_args!(
-                    "disabled {} and ended their sessions",
-                    person.email
-                ));
+                output.talk(format_args!("disabled {} and ended their sessions", person.email));
                 list(&offboarding, false, output);
             }
             warn_unconfirmed(&client, &disabled.unconfirmed_nodes, output).await;
@@ -113,10 +107,7 @@ pub(super) async fn run(
                 false => output.talk(format_args!("enabled {}", person.email)),
             }
         }
-        OffboardingCommand::EndSessions {
-            person: PersonArgs { person, place },
-            session,
-        } => {
+        OffboardingCommand::EndSessions { person: PersonArgs { person, place }, session } => {
             let ended = client.end_sessions_of(place.name(global), &person, session.as_deref());
             let ended = ended.await?;
             if ended.ended == 0 && session.is_some() {
@@ -134,9 +125,7 @@ pub(super) async fn run(
             warn_unconfirmed(&client, &ended.unconfirmed_nodes, output).await;
         }
         OffboardingCommand::ResetCodes(PersonArgs { person, place }) => {
-            let person = client
-                .reset_one_time_codes(place.name(global), &person)
-                .await?;
+            let person = client.reset_one_time_codes(place.name(global), &person).await?;
             match output.json() {
                 true => describe(&person, output),
                 false => output.talk(format_args!(
@@ -209,23 +198,14 @@ fn list(offboarding: &Offboarding, dry_run: bool, output: &mut Output) {
         ("token", &offboarding.tokens, tokens),
         ("task", &offboarding.tasks, "still assigned"),
         ("journey", &offboarding.journeys, "still names them"),
-        (
-            "external report",
-            &offboarding.external_reports,
-            "still sent",
-        ),
+        ("external report", &offboarding.external_reports, "still sent"),
     ] {
         for item in items {
             let name = match item.title.as_str() {
                 "" => item.id.clone(),
                 title => format!("{} ({title})", item.id),
             };
-            table.row([
-                kind.to_owned(),
-                item.workspace.clone(),
-                name,
-                state.to_owned(),
-            ]);
+            table.row([kind.to_owned(), item.workspace.clone(), name, state.to_owned()]);
         }
     }
     if !table.is_empty() {

@@ -69,14 +69,8 @@ pub(super) fn details(mut found: GetWorkspaceResponse, output: &mut Output) {
         ("phone", company.phone),
         ("website", company.website),
         ("allowed origins", workspace.allowed_origins.join(", ")),
-        (
-            "allowed senders",
-            restricted(workspace.allowed_senders.as_ref()),
-        ),
-        (
-            "allowed destinations",
-            restricted(workspace.allowed_destinations.as_ref()),
-        ),
+        ("allowed senders", restricted(workspace.allowed_senders.as_ref())),
+        ("allowed destinations", restricted(workspace.allowed_destinations.as_ref())),
         ("audit reads", audit_reads.to_owned()),
         ("records", recorded.to_owned()),
         ("created", time(workspace.created_at)),
@@ -145,10 +139,7 @@ pub(super) fn restrictions(workspace: &Workspace, warnings: &[String], output: &
         }));
     }
     output.data(format_args!("allowed senders       {}", allowed(senders)));
-    output.data(format_args!(
-        "allowed destinations  {}",
-        allowed(destinations)
-    ));
+    output.data(format_args!("allowed destinations  {}", allowed(destinations)));
     for warning in warnings {
         output.talk(format_args!("warning: {warning}"));
     }

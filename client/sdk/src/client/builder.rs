@@ -111,10 +111,8 @@ impl Builder {
     pub async fn connect(self) -> Result<Client, Error> {
         let (nodes, views) = self.nodes()?;
         if let Err(failed) = nodes.connect(self.deadline).await {
-            let each: Vec<String> = failed
-                .iter()
-                .map(|(seed, why)| format!("{seed}: {why}"))
-                .collect();
+            let each: Vec<String> =
+                failed.iter().map(|(seed, why)| format!("{seed}: {why}")).collect();
             // TLS and socket errors come with advice of their own.
             let text = match nodes.transport().reach {
                 Reach::AsAdvertised => format!(

@@ -55,13 +55,8 @@ impl Client {
         command: &Command,
     ) -> Result<v1::CommandResponse, Error> {
         let command = Some(command.wire(&self.workspace, execution));
-        let request = v1::OverrideRequest {
-            command,
-            to: to.to_owned(),
-            run_actions,
-        };
-        self.call_at(rpc::executions::Override, self.place_of(execution), request)
-            .await
+        let request = v1::OverrideRequest { command, to: to.to_owned(), run_actions };
+        self.call_at(rpc::executions::Override, self.place_of(execution), request).await
     }
 
     /// Moves one execution to another version of its journey. To migrate many, use [`crate::BatchSpec::migration`].
@@ -78,8 +73,7 @@ impl Client {
             command: Some(command.wire(&self.workspace, execution)),
             migration: Some(migration.clone()),
         };
-        self.call_at(rpc::executions::Migrate, self.place_of(execution), request)
-            .await
+        self.call_at(rpc::executions::Migrate, self.place_of(execution), request).await
     }
 
     /// Pauses an execution and queues its signals.
@@ -92,8 +86,7 @@ impl Client {
         command: &Command,
     ) -> Result<v1::CommandResponse, Error> {
         let request = command.wire(&self.workspace, execution);
-        self.call_at(rpc::executions::Hold, self.place_of(execution), request)
-            .await
+        self.call_at(rpc::executions::Hold, self.place_of(execution), request).await
     }
 
     /// Clears any incident and skips failed actions, even after the execution has ended.
@@ -106,12 +99,7 @@ impl Client {
         command: &Command,
     ) -> Result<v1::CommandResponse, Error> {
         let request = command.wire(&self.workspace, execution);
-        self.call_at(
-            rpc::executions::ClearIncident,
-            self.place_of(execution),
-            request,
-        )
-        .await
+        self.call_at(rpc::executions::ClearIncident, self.place_of(execution), request).await
     }
 
     /// Resumes a held execution and processes its queued inputs in order.
@@ -124,8 +112,7 @@ impl Client {
         command: &Command,
     ) -> Result<v1::CommandResponse, Error> {
         let request = command.wire(&self.workspace, execution);
-        self.call_at(rpc::executions::Resume, self.place_of(execution), request)
-            .await
+        self.call_at(rpc::executions::Resume, self.place_of(execution), request).await
     }
 
     /// Ends an execution manually.
@@ -139,12 +126,8 @@ impl Client {
         command: &Command,
     ) -> Result<v1::CommandResponse, Error> {
         let command = Some(command.wire(&self.workspace, execution));
-        let request = v1::StopRequest {
-            command,
-            outcome: outcome.map(str::to_owned),
-        };
-        self.call_at(rpc::executions::Stop, self.place_of(execution), request)
-            .await
+        let request = v1::StopRequest { command, outcome: outcome.map(str::to_owned) };
+        self.call_at(rpc::executions::Stop, self.place_of(execution), request).await
     }
 
     /// Retries a failed action, even after its execution has ended. `action` is its number in
@@ -161,17 +144,8 @@ impl Client {
         command: &Command,
     ) -> Result<v1::CommandResponse, Error> {
         let command = Some(command.wire(&self.workspace, execution));
-        let request = v1::RetryActionRequest {
-            command,
-            action,
-            new_key,
-        };
-        self.call_at(
-            rpc::executions::RetryAction,
-            self.place_of(execution),
-            request,
-        )
-        .await
+        let request = v1::RetryActionRequest { command, action, new_key };
+        self.call_at(rpc::executions::RetryAction, self.place_of(execution), request).await
     }
 
     /// Abandons a failed action.
@@ -186,11 +160,6 @@ impl Client {
     ) -> Result<v1::CommandResponse, Error> {
         let command = Some(command.wire(&self.workspace, execution));
         let request = v1::SkipActionRequest { command, action };
-        self.call_at(
-            rpc::executions::SkipAction,
-            self.place_of(execution),
-            request,
-        )
-        .await
+        self.call_at(rpc::executions::SkipAction, self.place_of(execution), request).await
     }
 }

@@ -65,17 +65,12 @@ pub(super) struct Links {
 impl Links {
     /// The links that are open.
     pub fn open(&self) -> BTreeMap<LinkId, Address> {
-        let open = self
-            .links
-            .iter()
-            .filter(|(_, l)| matches!(l.state, State::Open(_)));
+        let open = self.links.iter().filter(|(_, l)| matches!(l.state, State::Open(_)));
         open.map(|(id, l)| (*id, l.address.clone())).collect()
     }
 
     pub fn any_open(&self) -> bool {
-        self.links
-            .values()
-            .any(|l| matches!(l.state, State::Open(_)))
+        self.links.values().any(|l| matches!(l.state, State::Open(_)))
     }
 
     /// Whether every link's last attempt failed in a way that a retry cannot fix.
@@ -121,11 +116,7 @@ impl Links {
 
     /// Sends on an open link.
     pub fn send(&self, id: LinkId, request: v1::StreamRequest) {
-        if let Some(Link {
-            state: State::Open(stream),
-            ..
-        }) = self.links.get(&id)
-        {
+        if let Some(Link { state: State::Open(stream), .. }) = self.links.get(&id) {
             // A failed send can be ignored, because the response stream reports the failure.
             let _ = stream.requests.send(request);
         }
@@ -194,10 +185,7 @@ impl Link {
 
 /// Returns the error of a signal that arrived after the stream's token was revoked, but before the stream was closed.
 fn rejection(answers: &v1::StreamResponse) -> Option<Error> {
-    let mut results = answers
-        .acks
-        .iter()
-        .filter_map(|ack| ack.result.as_ref()?.result.as_ref());
+    let mut results = answers.acks.iter().filter_map(|ack| ack.result.as_ref()?.result.as_ref());
     results.find_map(|result| match result {
         v1::item_result::Result::Error(item)
             if item.code == tonic::Code::Unauthenticated as i32 =>
@@ -216,18 +204,11 @@ async fn open_stream(channel: Channel) -> Result<Stream, Error> {
     let mut client = SignalsClient::new(channel).max_decoding_message_size(DECODE_MAX);
     let opening = client.stream(UnboundedReceiverStream::new(receiver));
     match tokio::time::timeout(OPEN_MAX, opening).await {
-        Ok(Ok(response)) => Ok(Stream {
-            requests,
-            answers: response.into_inner(),
-            lost,
-        }),
+        Ok(Ok(response)) => Ok(Stream { requests, answers: response.into_inner(), lost }),
         Ok(Err(status)) => Err(unreachable(&status)),
         Err(_) => Err(Error::new(
             Code::Unreachable,
-            format!(
-                "the server did not open a stream within {} s",
-                OPEN_MAX.as_secs()
-            ),
+            format!("the server did not open a stream within {} s", OPEN_MAX.as_secs()),
         )),
     }
 }
@@ -245,8 +226,5 @@ fn unreachable(status: &tonic::Status) -> Error {
 
 /// Whether reopening the stream might succeed.
 fn worth_trying(error: &Error) -> bool {
-    !matches!(
-        error.code(),
-        Code::Denied | Code::Unsupported | Code::Invalid
-    )
+    !matches!(error.code(), Code::Denied | Code::Unsupported | Code::Invalid)
 }

@@ -25,15 +25,8 @@ impl Routes {
             let straight = open.iter().find(|(_, address)| Some(*address) == owner);
             straight.map_or_else(|| links[shard % links.len()], |(link, _)| *link)
         };
-        let shards = if links.is_empty() {
-            0
-        } else {
-            view.shards().max(1)
-        };
-        Routes {
-            by_shard: (0..shards).map(to).collect(),
-            open: links,
-        }
+        let shards = if links.is_empty() { 0 } else { view.shards().max(1) };
+        Routes { by_shard: (0..shards).map(to).collect(), open: links }
     }
 
     /// A customer's link, other than `avoid` if possible.
@@ -63,11 +56,7 @@ mod tests {
     use sojourn_proto::v1;
 
     fn view(owners: &[u64]) -> View {
-        let node = |id: u64| v1::NodeInfo {
-            id,
-            grpc: format!("n{id}:1"),
-            ..Default::default()
-        };
+        let node = |id: u64| v1::NodeInfo { id, grpc: format!("n{id}:1"), ..Default::default() };
         View::of_wire(&v1::Topology {
             shards: u32::try_from(owners.len()).unwrap_or_default(),
             owners: owners.to_vec(),
@@ -77,12 +66,8 @@ mod tests {
     }
 
     fn open(nodes: &[u64]) -> BTreeMap<LinkId, Address> {
-        let link = |id: &u64| {
-            (
-                LinkId::try_from(*id).unwrap_or_default(),
-                address(&format!("n{id}:1")),
-            )
-        };
+        let link =
+            |id: &u64| (LinkId::try_from(*id).unwrap_or_default(), address(&format!("n{id}:1")));
         nodes.iter().map(link).collect()
     }
 
@@ -91,11 +76,7 @@ mod tests {
         // The owners, the open links, and the expected link for each quarter of the hashes.
         type Case<'a> = (&'a [u64], &'a [u64], [Option<LinkId>; 4]);
         let cases: [Case<'_>; 6] = [
-            (
-                &[1, 2, 3, 1],
-                &[1, 2, 3],
-                [Some(1), Some(2), Some(3), Some(1)],
-            ),
+            (&[1, 2, 3, 1], &[1, 2, 3], [Some(1), Some(2), Some(3), Some(1)]),
             (&[1, 2, 3, 1], &[2, 3], [Some(2), Some(2), Some(3), Some(3)]),
             (&[1, 0, 0, 1], &[1, 2], [Some(1), Some(2), Some(1), Some(1)]),
             (&[1, 2, 3, 1], &[3], [Some(3); 4]),
@@ -112,10 +93,7 @@ mod tests {
     #[test]
     fn the_avoided_is_taken_only_when_it_is_the_only_one() {
         let two = Routes::new(&view(&[1, 2]), &open(&[1, 2]));
-        assert_eq!(
-            (two.link(0, Some(1)), two.link(0, Some(2))),
-            (Some(2), Some(1))
-        );
+        assert_eq!((two.link(0, Some(1)), two.link(0, Some(2))), (Some(2), Some(1)));
         let one = Routes::new(&view(&[1, 2]), &open(&[1]));
         assert_eq!(one.link(0, Some(1)), Some(1));
         assert!(two.has_choice() && !one.has_choice());

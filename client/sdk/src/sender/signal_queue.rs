@@ -45,10 +45,7 @@ impl LinkError {
     }
 
     pub fn get(&self) -> Option<Error> {
-        self.0
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .clone()
+        self.0.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 }
 
@@ -138,10 +135,7 @@ pub(crate) struct SignalQueue {
 impl SignalQueue {
     /// Creates an empty queue that publishes its latest error to `trouble`.
     pub fn new(trouble: LinkError) -> SignalQueue {
-        SignalQueue {
-            trouble,
-            ..SignalQueue::default()
-        }
+        SignalQueue { trouble, ..SignalQueue::default() }
     }
 
     /// How many more signals may be taken from callers.
@@ -151,9 +145,7 @@ impl SignalQueue {
 
     /// Whether no caller is waiting for a result. Takes linear time.
     pub fn is_idle(&self) -> bool {
-        self.entries
-            .values()
-            .all(|e| e.reply.as_ref().is_none_or(oneshot::Sender::is_closed))
+        self.entries.values().all(|e| e.reply.as_ref().is_none_or(oneshot::Sender::is_closed))
     }
 
     /// Whether any signal still lacks a final result, so that a connection is needed.
@@ -254,10 +246,8 @@ impl SignalQueue {
         let load = self.sent.entry(link).or_default();
         loop {
             let Reverse(number) = *ready.peek()?;
-            let Some(entry) = self
-                .entries
-                .get_mut(&number)
-                .filter(|e| e.state == State::Ready(Some(link)))
+            let Some(entry) =
+                self.entries.get_mut(&number).filter(|e| e.state == State::Ready(Some(link)))
             else {
                 ready.pop();
                 continue;
@@ -328,11 +318,8 @@ impl SignalQueue {
         } else {
             self.take_back(number);
             // An earlier attempt may have succeeded even though this one failed.
-            let outcome = if maybe {
-                Outcome::Unknown(error.unknown())
-            } else {
-                Outcome::Refused(error)
-            };
+            let outcome =
+                if maybe { Outcome::Unknown(error.unknown()) } else { Outcome::Refused(error) };
             self.finish(number, Ok(outcome));
         }
     }
@@ -369,11 +356,8 @@ impl SignalQueue {
                 continue;
             };
             let moved = self.routes.link(entry.customer, entry.avoid) != Some(link);
-            let patience = if moved {
-                TRY_LOOK
-            } else {
-                TRY.saturating_mul(1 << entry.mute.min(5))
-            };
+            let patience =
+                if moved { TRY_LOOK } else { TRY.saturating_mul(1 << entry.mute.min(5)) };
             if now >= since + patience {
                 entry.maybe = true;
                 entry.mute += 1;
@@ -409,10 +393,7 @@ impl SignalQueue {
     /// Handles expired backoffs and deadlines.
     pub fn tick(&mut self, now: Instant) {
         while let Some(Reverse((due, number))) = self.delayed.peek().copied() {
-            let pausing = self
-                .entries
-                .get(&number)
-                .is_some_and(|e| e.state == State::Pausing(due));
+            let pausing = self.entries.get(&number).is_some_and(|e| e.state == State::Pausing(due));
             if pausing && due > now {
                 break;
             }
@@ -463,19 +444,15 @@ impl SignalQueue {
             self.finish(number, Err(error));
             return;
         }
-        let error = entry
-            .last
-            .take()
-            .or_else(|| self.trouble.get())
-            .map_or_else(
-                || Error::new(Code::Deadline, "no response arrived in time"),
-                |last| {
-                    Error::new(
-                        Code::Deadline,
-                        format!("no response arrived in time; last error: {last}"),
-                    )
-                },
-            );
+        let error = entry.last.take().or_else(|| self.trouble.get()).map_or_else(
+            || Error::new(Code::Deadline, "no response arrived in time"),
+            |last| {
+                Error::new(
+                    Code::Deadline,
+                    format!("no response arrived in time; last error: {last}"),
+                )
+            },
+        );
         entry.maybe = true;
         entry.deadline += GHOST;
         self.deadlines.push(Reverse((entry.deadline, number)));
@@ -549,9 +526,7 @@ impl SignalQueue {
 
 /// Exponential backoff with jitter, never shorter than the server requested.
 pub(crate) fn pause(attempts: u32, asked: Option<Duration>) -> Duration {
-    let full = PAUSE_FIRST
-        .saturating_mul(1 << attempts.min(10))
-        .min(PAUSE_MAX);
+    let full = PAUSE_FIRST.saturating_mul(1 << attempts.min(10)).min(PAUSE_MAX);
     // A hasher's random keys are good enough for jitter.
     let chance = RandomState::new().hash_one(attempts) as f64 / u64::MAX as f64;
     let jitter = full.mul_f64(0.5 + chance / 2.0);

@@ -37,10 +37,7 @@ impl SocketPath {
             let text = format!("the path of a socket is limited to {PATH_BYTES} bytes");
             return Err(io::Error::new(io::ErrorKind::InvalidInput, text));
         }
-        Ok(SocketPath {
-            path: path.to_owned(),
-            _directory: None,
-        })
+        Ok(SocketPath { path: path.to_owned(), _directory: None })
     }
 
     /// Returns the path to bind or connect to.

@@ -76,9 +76,7 @@ impl Token {
         }
         let source = credentials::path().map(|path| path.display().to_string());
         let saved = credentials::find(server)?;
-        saved
-            .map(|token| Token::new(header(&token), source, None))
-            .transpose()
+        saved.map(|token| Token::new(header(&token), source, None)).transpose()
     }
 
     fn from_file(path: &Path) -> Result<Token, Error> {
@@ -99,16 +97,8 @@ impl Token {
             };
             Error::new(Code::Invalid, text)
         })?;
-        let state = Mutex::new(State {
-            header,
-            read_at: Instant::now(),
-            rejected: None,
-        });
-        Ok(Token {
-            source,
-            file,
-            state,
-        })
+        let state = Mutex::new(State { header, read_at: Instant::now(), rejected: None });
+        Ok(Token { source, file, state })
     }
 
     pub fn source(&self) -> Option<&str> {

@@ -14,10 +14,7 @@ const REOPEN_ATTEMPTS: u32 = 100;
 const REOPEN_PAUSE: Duration = Duration::from_millis(20);
 
 fn refused(what: String) -> StoreFault {
-    StoreFault {
-        what: format!("rewriting the checkpoints: {what}"),
-        damaged: false,
-    }
+    StoreFault { what: format!("rewriting the checkpoints: {what}"), damaged: false }
 }
 
 fn sync_parent(dir: &Path) -> io::Result<()> {
@@ -52,10 +49,8 @@ fn copy(from: &OpenSled, to: &OpenSled) -> sled::Result<()> {
 impl SledStore {
     pub(super) fn rewrite(&self) -> Result<(), StoreFault> {
         let io = |error: io::Error| refused(error.to_string());
-        let (dir, used) = (
-            &self.dir,
-            self.with("measuring the checkpoints", |open| open.db.size_on_disk())?,
-        );
+        let (dir, used) =
+            (&self.dir, self.with("measuring the checkpoints", |open| open.db.size_on_disk())?);
         if dir.join(CORRUPT_MARK).exists() {
             return Err(refused("they are damaged; restart the node".to_owned()));
         }
@@ -66,9 +61,8 @@ impl SledStore {
             )));
         }
         let mut opened = self.opened.write();
-        let current = opened
-            .as_ref()
-            .ok_or_else(|| refused("the store has just failed".to_owned()))?;
+        let current =
+            opened.as_ref().ok_or_else(|| refused("the store has just failed".to_owned()))?;
         let (new, number) = (dir.with_extension("new"), current.number);
         recover(dir).map_err(io)?;
         let target = open_sled(&new, self.cache_bytes)?;
@@ -77,9 +71,7 @@ impl SledStore {
             recover(dir).map_err(io)?;
             return Err(fault);
         }
-        std::fs::File::open(&new)
-            .and_then(|new| new.sync_all())
-            .map_err(io)?;
+        std::fs::File::open(&new).and_then(|new| new.sync_all()).map_err(io)?;
         let closing = opened.take();
         guarded("closing the checkpoints", || {
             drop(closing);

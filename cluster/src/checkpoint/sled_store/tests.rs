@@ -19,9 +19,8 @@ fn once_open<T>(mut call: impl FnMut() -> Result<T, StoreFault>) -> Result<T, St
 }
 
 fn fail(store: &SledStore) {
-    let failed: Result<(), StoreFault> = store.with("failing", |_| {
-        Err(sled::Error::Unsupported("on purpose".into()))
-    });
+    let failed: Result<(), StoreFault> =
+        store.with("failing", |_| Err(sled::Error::Unsupported("on purpose".into())));
     assert!(failed.is_err());
 }
 
@@ -38,20 +37,10 @@ fn bytes(seed: u32, length: usize) -> Vec<u8> {
 fn chunks_of_every_size_are_read_as_they_were_stored() {
     let dir = tempfile::tempdir().expect("a folder");
     let (store, _) = SledStore::open(&dir.path().join("c"), 1 << 20).expect("opens");
-    let sizes = [
-        0,
-        1,
-        PIECE_BYTES,
-        PIECE_BYTES + 1,
-        1 << 20,
-        2 * PIECE_BYTES,
-        3,
-    ];
+    let sizes = [0, 1, PIECE_BYTES, PIECE_BYTES + 1, 1 << 20, 2 * PIECE_BYTES, 3];
     let chunks: Vec<Vec<u8>> = (1..).zip(sizes).map(|(n, size)| bytes(n, size)).collect();
     store.put_chunks(A, 1, 0, &chunks).expect("stores");
-    store
-        .put_chunks(A, 2, 0, &[b"next".to_vec()])
-        .expect("stores");
+    store.put_chunks(A, 2, 0, &[b"next".to_vec()]).expect("stores");
     for first in 0..=sizes.len() {
         let mut found = Vec::new();
         let read = store.read_chunks_from(A, 1, first as u32, &mut |number, chunk| {
@@ -72,13 +61,10 @@ fn a_chunk_that_an_earlier_version_stored_whole_is_read() {
     let (store, _) = SledStore::open(&dir.path().join("c"), 1 << 20).expect("opens");
     let chunk = bytes(7, 300_000);
     let key = [0, 0, 0, 0, 0, 0, 0, 3, 0, 0, 0, 0, 0, 0, 0, 1, 0, 0, 0, 0];
-    let stored = store.with("storing as before", |open| {
-        open.chunks.insert(key, chunk.as_slice()).map(drop)
-    });
+    let stored =
+        store.with("storing as before", |open| open.chunks.insert(key, chunk.as_slice()).map(drop));
     stored.expect("stores");
-    store
-        .put_chunks(A, 1, 1, &[bytes(8, 20_000)])
-        .expect("stores");
+    store.put_chunks(A, 1, 1, &[bytes(8, 20_000)]).expect("stores");
     let mut found = Vec::new();
     let read = store.read_chunks(A, 1, &mut |number, chunk| {
         found.push((number, chunk.to_vec()));
@@ -102,17 +88,10 @@ fn the_space_of_deleted_chunks_is_reused() {
                 stored.expect("stores");
             }
             store.flush(A).expect("flushes");
-            while store
-                .delete_chunks(A, u64::from(generation) - 1, 100)
-                .expect("removes")
-                == 100
-            {}
+            while store.delete_chunks(A, u64::from(generation) - 1, 100).expect("removes") == 100 {}
             used.push(store.used_bytes() >> 20);
         }
-        assert!(
-            used[19] <= 16,
-            "chunks of {size} bytes, MiB after each: {used:?}"
-        );
+        assert!(used[19] <= 16, "chunks of {size} bytes, MiB after each: {used:?}");
     }
 }
 
@@ -132,11 +111,7 @@ fn flush_reports_writes_lost_in_another_groups_failure() {
     store.put_manifest(B, b"b").expect("stores");
     store.flush(B).expect("B has lost nothing");
     let error = store.flush(A).expect_err("the first chunk may be gone");
-    assert!(
-        error.what.contains("were lost when the store failed"),
-        "{}",
-        error.what
-    );
+    assert!(error.what.contains("were lost when the store failed"), "{}", error.what);
     // the next attempt starts over
     store.put_chunks(A, 3, 0, &[b"e".to_vec()]).expect("stores");
     store.flush(A).expect("all of it is there");

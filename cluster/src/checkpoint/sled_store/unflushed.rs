@@ -22,10 +22,7 @@ impl Unflushed {
     pub(super) fn wrote(&mut self, group: GroupId, instance: u64) {
         self.writes += 1;
         let latest = self.writes;
-        self.groups
-            .entry(group)
-            .or_insert(GroupWrites { instance, latest })
-            .latest = latest;
+        self.groups.entry(group).or_insert(GroupWrites { instance, latest }).latest = latest;
     }
 
     /// How many writes have completed. A flush that starts now covers only those.
@@ -35,8 +32,7 @@ impl Unflushed {
 
     /// Forgets the groups whose writes all went to `instance` and are among the first `writes`.
     pub(super) fn flushed(&mut self, instance: u64, writes: u64) {
-        self.groups
-            .retain(|_, group| group.instance != instance || group.latest > writes);
+        self.groups.retain(|_, group| group.instance != instance || group.latest > writes);
     }
 
     /// Forgets a group, and returns the instance that received its first unflushed write.

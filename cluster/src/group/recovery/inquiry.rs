@@ -59,10 +59,7 @@ pub(in crate::group) struct Inquiry {
 impl Inquiry {
     pub(super) fn new(own_node: NodeId, peers: &BTreeSet<NodeId>) -> Inquiry {
         Inquiry {
-            witnesses: peers
-                .iter()
-                .map(|peer| (*peer, Witness::default()))
-                .collect(),
+            witnesses: peers.iter().map(|peer| (*peer, Witness::default())).collect(),
             reachable: BTreeSet::from([own_node]),
             highest_vote: Vote::default(),
         }
@@ -152,10 +149,7 @@ impl Inquiry {
 
     /// What `candidate` must have in order to have everything that the other peers do.
     pub(super) fn vote_condition(&self, candidate: NodeId) -> VoteCondition {
-        let others = self
-            .witnesses
-            .iter()
-            .filter(|(peer, _)| **peer != candidate);
+        let others = self.witnesses.iter().filter(|(peer, _)| **peer != candidate);
         condition_for(others.map(|(_, witness)| witness))
     }
 
@@ -188,9 +182,7 @@ fn form_majority(nodes: &BTreeSet<NodeId>, voter_sets: &[BTreeSet<NodeId>]) -> b
     if voter_sets.iter().all(BTreeSet::is_empty) {
         return is_majority(nodes.len(), USUAL_VOTERS);
     }
-    voter_sets
-        .iter()
-        .all(|voters| is_majority(voters.intersection(nodes).count(), voters.len()))
+    voter_sets.iter().all(|voters| is_majority(voters.intersection(nodes).count(), voters.len()))
 }
 
 #[cfg(test)]

@@ -11,9 +11,8 @@ impl GroupLog {
         mut each: impl FnMut(MachineEntry) -> Result<(), String>,
     ) -> Result<(), String> {
         while !range.is_empty() {
-            let entries = self
-                .read(range.start, range.end, LIMITED_READ_BYTES)
-                .map_err(|e| e.to_string())?;
+            let entries =
+                self.read(range.start, range.end, LIMITED_READ_BYTES).map_err(|e| e.to_string())?;
             if entries.first().map(|entry| entry.log_id.index) != Some(range.start) {
                 return Err(format!("entry {} is not in the log", range.start));
             }

@@ -49,10 +49,7 @@ impl RaftLogStorage<TypeConfig> for GroupLog {
 
     async fn get_log_state(&mut self) -> Result<LogState<TypeConfig>, StorageError> {
         let state = self.inner.state.lock();
-        Ok(LogState {
-            last_purged_log_id: state.purged,
-            last_log_id: state.last,
-        })
+        Ok(LogState { last_purged_log_id: state.purged, last_log_id: state.last })
     }
 
     async fn get_log_reader(&mut self) -> GroupLog {
@@ -82,9 +79,7 @@ impl RaftLogStorage<TypeConfig> for GroupLog {
         if let Some(id) = committed {
             // The commit position is only buffered here. If a crash loses it, the entries remain in the log and are applied
             // once a leader reports them as committed.
-            self.inner
-                .writer
-                .note_committed(self.inner.group, format::encode_log_id(&id));
+            self.inner.writer.note_committed(self.inner.group, format::encode_log_id(&id));
         }
         Ok(())
     }
@@ -118,47 +113,25 @@ impl RaftLogStorage<TypeConfig> for GroupLog {
                 state.recent_bytes += bytes.len();
                 state.written_bytes += bytes.len() as u64;
                 let written = state.written_bytes;
-                if state
-                    .marks
-                    .back()
-                    .is_none_or(|(_, at)| written - at >= MARK_BYTES)
-                {
+                if state.marks.back().is_none_or(|(_, at)| written - at >= MARK_BYTES) {
                     state.marks.push_back((entry.log_id.index, written));
                 }
-                state.recent.push_back(Cached {
-                    entry,
-                    bytes: bytes.len(),
-                });
+                state.recent.push_back(Cached { entry, bytes: bytes.len() });
                 encoded.push(bytes);
             }
             let durable = inner.durable.load(Ordering::Acquire);
             state.trim_recent(inner.cache_bytes, durable);
             if first.is_some() && std::mem::take(&mut state.end_mark) {
-                ops.push(Op::Delete {
-                    group: inner.group,
-                    key: MetaKey::End,
-                });
+                ops.push(Op::Delete { group: inner.group, key: MetaKey::End });
             }
             (first, state.next())
         };
         let done = match first {
             Some(first) => {
-                ops.push(Op::Append {
-                    group: inner.group,
-                    first,
-                    entries: encoded,
-                });
-                OnDurable::Flushed {
-                    callback,
-                    durable: inner.durable.clone(),
-                    next,
-                }
+                ops.push(Op::Append { group: inner.group, first, entries: encoded });
+                OnDurable::Flushed { callback, durable: inner.durable.clone(), next }
             }
-            None => OnDurable::Flushed {
-                callback,
-                durable: inner.durable.clone(),
-                next,
-            },
+            None => OnDurable::Flushed { callback, durable: inner.durable.clone(), next },
         };
         inner.writer.write(ops, done);
         Ok(())
@@ -168,38 +141,23 @@ impl RaftLogStorage<TypeConfig> for GroupLog {
         let inner = &*self.inner;
         let previous = match since.index.checked_sub(1) {
             None => None,
-            Some(index) => self
-                .read(index, index + 1, usize::MAX)?
-                .first()
-                .map(|e| e.log_id),
+            Some(index) => self.read(index, index + 1, usize::MAX)?.first().map(|e| e.log_id),
         };
         {
             let mut state = inner.state.lock();
-            while state
-                .recent
-                .back()
-                .is_some_and(|c| c.entry.log_id.index >= since.index)
-            {
+            while state.recent.back().is_some_and(|c| c.entry.log_id.index >= since.index) {
                 if let Some(cut) = state.recent.pop_back() {
                     state.recent_bytes -= cut.bytes;
                 }
             }
-            while state
-                .marks
-                .back()
-                .is_some_and(|(index, _)| *index >= since.index)
-            {
+            while state.marks.back().is_some_and(|(index, _)| *index >= since.index) {
                 state.marks.pop_back();
             }
             state.last = previous.or(state.purged);
             state.end_mark = true;
         }
         let value = format::encode_log_id(&since);
-        let op = Op::Put {
-            group: inner.group,
-            key: MetaKey::End,
-            value,
-        };
+        let op = Op::Put { group: inner.group, key: MetaKey::End, value };
         let written = inner.writer.write_and_wait([op]).await;
         // Lower this only after the write. An append that was in flight could otherwise raise it again, although the
         // replacement entries are not stored yet.
@@ -218,11 +176,7 @@ impl RaftLogStorage<TypeConfig> for GroupLog {
             state.purged = state.purged.max(Some(upto));
             state.trim_recent(0, upto.index + 1);
             // Keep one size sample at or before the purge point, as the baseline for byte counts.
-            while state
-                .marks
-                .get(1)
-                .is_some_and(|(index, _)| *index <= upto.index)
-            {
+            while state.marks.get(1).is_some_and(|(index, _)| *index <= upto.index) {
                 state.marks.pop_front();
             }
             if state.last < Some(upto) {
@@ -237,10 +191,7 @@ impl RaftLogStorage<TypeConfig> for GroupLog {
                 key: MetaKey::Purged,
                 value: format::encode_log_id(&upto),
             },
-            Op::Compact {
-                group: inner.group,
-                before: upto.index + 1,
-            },
+            Op::Compact { group: inner.group, before: upto.index + 1 },
         ];
         // No need to wait: entries that reappear after a crash precede the checkpoint and are ignored.
         inner.writer.write(ops, OnDurable::Nobody);

@@ -74,15 +74,7 @@ fn a_token_has_two_json_objects_and_a_signature() {
         assert!(Jwt::parse(token).is_err(), "{token}");
     }
     let deep = r#"{"a":"#.repeat(10_000);
-    for part in [
-        &b"[]"[..],
-        b"null",
-        b"{}{}",
-        b"{\"\xff\":1}",
-        deep.as_bytes(),
-    ]
-    .map(encode)
-    {
+    for part in [&b"[]"[..], b"null", b"{}{}", b"{\"\xff\":1}", deep.as_bytes()].map(encode) {
         assert!(Jwt::parse(&format!("{part}.e30.")).is_err());
         assert!(Jwt::parse(&format!("e30.{part}.")).is_err());
     }

@@ -111,16 +111,12 @@ impl EmailAction {
         let reply_to = text("reply_to")?.filter(|address| !address.is_empty());
         Ok(EmailAction {
             to,
-            reply_to: reply_to
-                .map(|address| mailbox("reply_to", &address))
-                .transpose()?,
+            reply_to: reply_to.map(|address| mailbox("reply_to", &address)).transpose()?,
             subject: text("subject")?,
             text: text("text")?,
             html: text("html")?,
             template: text("template")?,
-            round: body
-                .get(ROUND)
-                .and_then(|round| round.to_text().parse().ok()),
+            round: body.get(ROUND).and_then(|round| round.to_text().parse().ok()),
             moved: body.remove(MOVE),
             with: match body.remove("with") {
                 None | Some(Value::Null) => BTreeMap::new(),
@@ -188,10 +184,7 @@ impl EmailAction {
         mut to: Recipient<'_>,
         budget: &Budget,
     ) -> Result<Content, String> {
-        to.execution = to
-            .execution
-            .in_round(self.round)
-            .as_of_move(self.moved.as_ref());
+        to.execution = to.execution.in_round(self.round).as_of_move(self.moved.as_ref());
         to.execution.vars.extend(self.with.clone());
         let Source::Template(template) = templates.parsed(saved)? else {
             return Err("this is a layout, which cannot be sent by itself".to_owned());
@@ -233,11 +226,7 @@ impl EmailAction {
             ..Delivery::default()
         };
         let tracking = links.filter(|links| links.tracking);
-        Ok((
-            content.into_email(header, tracking, budget)?,
-            omitted,
-            rendered,
-        ))
+        Ok((content.into_email(header, tracking, budget)?, omitted, rendered))
     }
 }
 
@@ -249,9 +238,7 @@ impl Content {
         relay: Option<&Relay>,
     ) -> Result<(), String> {
         let stays_here = relay.is_none_or(|relay| relay.inbox().is_some());
-        let base = relay
-            .and_then(Relay::public_url)
-            .or(stays_here.then_some(""));
+        let base = relay.and_then(Relay::public_url).or(stays_here.then_some(""));
         let link = |html: &mut String| super::pictures::link(html, templates, base);
         self.html.as_mut().map_or(Ok(()), link)
     }
@@ -263,11 +250,7 @@ impl Content {
             Some(first) => Err(format!(
                 "{} {} never arrived: {}",
                 self.missing.join(", "),
-                if self.missing.len() == 1 {
-                    "has"
-                } else {
-                    "have"
-                },
+                if self.missing.len() == 1 { "has" } else { "have" },
                 fallback_advice(first)
             )),
         }
@@ -281,12 +264,7 @@ impl Content {
             let (size, limit) = (html.len() / 1000, CLIPPED_BYTES / 1000);
             warnings.push(format!("the HTML is {size} kB: Gmail hides everything after about {limit} kB, which may include the unsubscribe link"));
         }
-        if html.contains("<img")
-            && self
-                .text
-                .as_ref()
-                .is_some_and(|text| text.trim().is_empty())
-        {
+        if html.contains("<img") && self.text.as_ref().is_some_and(|text| text.trim().is_empty()) {
             warnings
                 .push("the text part is empty: add some text, or `alt` to the images".to_owned());
         }
@@ -313,12 +291,8 @@ impl Content {
                 Sender::Mailbox(mailbox) => mailbox.to_string(),
             },
         };
-        let text = self
-            .text
-            .map(|text| links::finish_text(text, &unsubscribe, budget));
-        let html = self
-            .html
-            .map(|html| links::finish_html(&html, &unsubscribe, tracking, budget));
+        let text = self.text.map(|text| links::finish_text(text, &unsubscribe, budget));
+        let html = self.html.map(|html| links::finish_html(&html, &unsubscribe, tracking, budget));
         Ok(v1::Email {
             from,
             to: show(header.to),
@@ -363,10 +337,7 @@ pub(super) fn encode(email: v1::Email, id: &str, return_path: &Address) -> Resul
         let url = format!("<{}>", email.unsubscribe_url);
         message = message
             .raw_header(header("List-Unsubscribe", &url))
-            .raw_header(header(
-                "List-Unsubscribe-Post",
-                "List-Unsubscribe=One-Click",
-            ));
+            .raw_header(header("List-Unsubscribe-Post", "List-Unsubscribe=One-Click"));
     }
     let built = match (email.text, email.html) {
         (Some(text), Some(html)) => {
@@ -475,10 +446,7 @@ mod tests {
             (r#"Ann "A" B <a@x.test>"#, r#""Ann \"A\" B" <a@x.test>"#),
             ("a@x.test <a@x.test>", r#""a@x.test" <a@x.test>"#),
             ("Ann\r\nBcc: b <a@x.test>", r#""Ann Bcc: b" <a@x.test>"#),
-            (
-                "Müller, Jo <a@x.test>",
-                "=?utf-8?b?TcO8bGxlciwgSm8=?= <a@x.test>",
-            ),
+            ("Müller, Jo <a@x.test>", "=?utf-8?b?TcO8bGxlciwgSm8=?= <a@x.test>"),
         ] {
             let mailbox = mailbox("to", written).expect(written);
             let addresses = Header {
@@ -486,16 +454,11 @@ mod tests {
                 to: Some(mailbox.clone()),
                 ..Header::default()
             };
-            let email = Content::default()
-                .into_email(addresses, None, &Budget::default())
-                .expect(written);
+            let email =
+                Content::default().into_email(addresses, None, &Budget::default()).expect(written);
             let message = encode(email, "id", &mailbox.email).expect(written);
-            let recipients: Vec<_> = message
-                .envelope()
-                .to()
-                .iter()
-                .map(|a| a.to_string())
-                .collect();
+            let recipients: Vec<_> =
+                message.envelope().to().iter().map(|a| a.to_string()).collect();
             assert_eq!(recipients, ["a@x.test"], "{written}");
             let raw = String::from_utf8(message.formatted()).expect("ASCII");
             assert!(raw.contains(&format!("\r\nTo: {header}\r\n")), "{raw}");

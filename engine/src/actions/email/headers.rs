@@ -78,11 +78,7 @@ pub(super) fn decode_authored(subject: &str, source: &str) -> String {
         } else {
             None
         };
-        let filled = || {
-            openings
-                .iter()
-                .find_map(|one| decode_filled(next, one.as_str()))
-        };
+        let filled = || openings.iter().find_map(|one| decode_filled(next, one.as_str()));
         let decoded = decoded.or_else(filled);
         // The space between two encoded words is not part of the text.
         if !(follows_encoded && decoded.is_some()) {

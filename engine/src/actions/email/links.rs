@@ -104,15 +104,7 @@ impl MailLink {
         let Value::List(fields) = Value::from_json(&json).ok()? else {
             return None;
         };
-        let [
-            workspace,
-            name,
-            value,
-            key,
-            Value::Map(about),
-            url,
-            rest @ ..,
-        ] = fields.as_slice()
+        let [workspace, name, value, key, Value::Map(about), url, rest @ ..] = fields.as_slice()
         else {
             return None;
         };
@@ -212,17 +204,12 @@ pub(super) fn finish_text(
         (UNSUBSCRIBE.to_owned(), unsubscribe.to_owned()),
         (PREFERENCES.to_owned(), preferences(unsubscribe)),
     ];
-    let topics = subscribe_topics(&text)
-        .into_iter()
-        .take(sojourn_journey::limits::TOPICS);
+    let topics = subscribe_topics(&text).into_iter().take(sojourn_journey::limits::TOPICS);
     links.extend(topics.map(|topic| (format!("subscribe:{topic}"), subscribe(unsubscribe, topic))));
     for (name, url) in links {
         let placeholder = format!("({name})");
-        budget.write(
-            text.matches(&placeholder)
-                .count()
-                .saturating_mul(url.len().max(TOKEN_BYTES)),
-        )?;
+        budget
+            .write(text.matches(&placeholder).count().saturating_mul(url.len().max(TOKEN_BYTES)))?;
         text = text.replace(&placeholder, &format!("({url})"));
     }
     Ok(text)
@@ -336,10 +323,7 @@ pub(super) fn link_of(
         url: String::new(),
         provenance: shard
             .is_some_and(|shard| shard.has(Feature::SealedLinks))
-            .then(|| Provenance {
-                reader,
-                known_since: attempt.known_since(),
-            }),
+            .then(|| Provenance { reader, known_since: attempt.known_since() }),
     }
 }
 
@@ -348,18 +332,13 @@ mod tests {
     use super::*;
 
     fn link(url: &str) -> MailLink {
-        let about = [
-            ("journey", "loan"),
-            ("to", "ann@example.org"),
-            (SENT_AT, "2026-01-05T09:00:00Z"),
-        ];
+        let about =
+            [("journey", "loan"), ("to", "ann@example.org"), (SENT_AT, "2026-01-05T09:00:00Z")];
         MailLink {
             workspace: "default".into(),
             customer: Identifier::new("id", "ann").expect("an identifier"),
             key: "1-2-1.3.0".into(),
-            about: about
-                .map(|(k, v)| (k.into(), Value::String(v.into())))
-                .into(),
+            about: about.map(|(k, v)| (k.into(), Value::String(v.into()))).into(),
             url: url.into(),
             provenance: Some(Provenance {
                 reader: Reader::Other,
@@ -369,12 +348,7 @@ mod tests {
     }
 
     fn links() -> Links<'static> {
-        Links {
-            url: "https://j.example.org",
-            cluster_key: b"key",
-            tracking: true,
-            link: link(""),
-        }
+        Links { url: "https://j.example.org", cluster_key: b"key", tracking: true, link: link("") }
     }
 
     /// The first link of this kind in a text.
@@ -391,11 +365,7 @@ mod tests {
         assert_eq!(MailLink::read(b"other", LinkKind::Clicked, &token), None);
         assert_eq!(MailLink::read(b"key", LinkKind::Unsubscribe, &token), None);
         for broken in ["", ".", &token[..token.len() - 2], &token[1..]] {
-            assert_eq!(
-                MailLink::read(b"key", LinkKind::Clicked, broken),
-                None,
-                "{broken}"
-            );
+            assert_eq!(MailLink::read(b"key", LinkKind::Clicked, broken), None, "{broken}");
         }
     }
 
@@ -407,56 +377,26 @@ mod tests {
         old.provenance = None;
         old.about.remove(SENT_AT);
         assert_eq!(old.token(b"key", LinkKind::Unsubscribe), token);
-        assert_eq!(
-            MailLink::read(b"key", LinkKind::Unsubscribe, token),
-            Some(old)
-        );
+        assert_eq!(MailLink::read(b"key", LinkKind::Unsubscribe, token), Some(old));
         assert_eq!(MailLink::read(b"other", LinkKind::Unsubscribe, token), None);
         assert_eq!(MailLink::read(b"key", LinkKind::Opened, token), None);
         let unsigned = &token[..=token.find('.').expect("a signature")];
-        assert_eq!(
-            MailLink::read(b"key", LinkKind::Unsubscribe, unsigned),
-            None
-        );
+        assert_eq!(MailLink::read(b"key", LinkKind::Unsubscribe, unsigned), None);
     }
 
     #[test]
     fn a_tracked_link_leads_where_a_browser_would_go() {
         for (tag, expected) in [
-            (
-                r#"<a href="https://a.test/?x=1&amp;y=2">"#,
-                "https://a.test/?x=1&y=2",
-            ),
-            (
-                r#"<a href="https://a.test/men&#x27;s">"#,
-                "https://a.test/men's",
-            ),
-            (
-                r#"<a href="https://a.test/?a&#38;b&#X26;c&#38d">"#,
-                "https://a.test/?a&b&c&d",
-            ),
-            (
-                r#"<a href="https://a.test/caf&eacute;&rsquo;&#146;">"#,
-                "https://a.test/café’’",
-            ),
-            (
-                r#"<a href="https://a.test/?a&copy=1&lang&x;">"#,
-                "https://a.test/?a&copy=1&lang&x;",
-            ),
-            (
-                r#"<a href="https://a.test/?a&amp;amp;b">"#,
-                "https://a.test/?a&amp;b",
-            ),
+            (r#"<a href="https://a.test/?x=1&amp;y=2">"#, "https://a.test/?x=1&y=2"),
+            (r#"<a href="https://a.test/men&#x27;s">"#, "https://a.test/men's"),
+            (r#"<a href="https://a.test/?a&#38;b&#X26;c&#38d">"#, "https://a.test/?a&b&c&d"),
+            (r#"<a href="https://a.test/caf&eacute;&rsquo;&#146;">"#, "https://a.test/café’’"),
+            (r#"<a href="https://a.test/?a&copy=1&lang&x;">"#, "https://a.test/?a&copy=1&lang&x;"),
+            (r#"<a href="https://a.test/?a&amp;amp;b">"#, "https://a.test/?a&amp;b"),
             (r#"<a href="https&#58;//a.test/">"#, "https://a.test/"),
-            (
-                "<A title='a > b' HREF = ' HTTPS://a.test/ '>",
-                "HTTPS://a.test/",
-            ),
+            ("<A title='a > b' HREF = ' HTTPS://a.test/ '>", "HTTPS://a.test/"),
             ("<a href=https://a.test/x>", "https://a.test/x"),
-            (
-                r#"<!--[if mso]><v:roundrect href="https://a.test/"><![endif]-->"#,
-                "https://a.test/",
-            ),
+            (r#"<!--[if mso]><v:roundrect href="https://a.test/"><![endif]-->"#, "https://a.test/"),
         ] {
             let html = finish_html(tag, "", Some(&links()), &Budget::default()).unwrap();
             let destination = first(LinkKind::Clicked, &html).map(|link| link.destination());
@@ -468,13 +408,8 @@ mod tests {
     fn only_web_links_are_tracked() {
         let html = "<link href=\"https://a.test/s.css\"><body><a href='mailto:x@y'>b</a>\
                     <a data-href=\"https://a.test/\" href=\"tel:+1\">href=\"https://a.test/\"</a>";
-        let finished = finish_html(
-            &format!("{html}</BODY>"),
-            "",
-            Some(&links()),
-            &Budget::default(),
-        )
-        .unwrap();
+        let finished =
+            finish_html(&format!("{html}</BODY>"), "", Some(&links()), &Budget::default()).unwrap();
         let pixel = finished.strip_prefix(html).expect(&finished);
         assert!(pixel.starts_with("<img ") && pixel.ends_with("</BODY>"));
         assert!(first(LinkKind::Opened, pixel).is_some_and(|link| link.sent_at().is_some()));
@@ -483,13 +418,8 @@ mod tests {
     #[test]
     fn only_the_unsubscribe_link_carries_the_recipient() {
         let html = "<a href='unsubscribe:'>no more</a><a href='https://a.test/'>a</a>";
-        let html = finish_html(
-            html,
-            &links().unsubscribe(),
-            Some(&links()),
-            &Budget::default(),
-        )
-        .unwrap();
+        let html =
+            finish_html(html, &links().unsubscribe(), Some(&links()), &Budget::default()).unwrap();
         let to = |kind| first(kind, &html).expect("a link").about.remove("to");
         let ann = Value::String("ann@example.org".into());
         assert_eq!(to(LinkKind::Unsubscribe), Some(ann));

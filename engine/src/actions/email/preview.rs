@@ -40,9 +40,7 @@ pub fn render(
     with: BTreeMap<String, Value>,
 ) -> v1::PreviewTemplateResponse {
     // A preview shows the first round of a repeat or reminder, unless `with` names another.
-    let round = with
-        .get(ROUND)
-        .and_then(|round| round.to_text().parse().ok());
+    let round = with.get(ROUND).and_then(|round| round.to_text().parse().ok());
     to.execution = to.execution.in_round(round.or(Some(1)));
     to.execution.vars.extend(with);
     let customer = to.customer;
@@ -80,12 +78,7 @@ pub fn render(
         unsubscribe: public_url.map(|url| format!("{url}{PREVIEW_PATH}")),
     };
     let pictures = content.link_pictures(templates, relay);
-    warnings.extend(
-        pictures
-            .clone()
-            .err()
-            .filter(|_| !content.missing.is_empty()),
-    );
+    warnings.extend(pictures.clone().err().filter(|_| !content.missing.is_empty()));
     let error = content.check().and(pictures).err().unwrap_or_default();
     let missing = content.missing.clone();
     let email = match content.into_email(header, None, budget) {
@@ -103,10 +96,7 @@ pub fn render(
 }
 
 fn failed(error: String) -> v1::PreviewTemplateResponse {
-    v1::PreviewTemplateResponse {
-        error,
-        ..Default::default()
-    }
+    v1::PreviewTemplateResponse { error, ..Default::default() }
 }
 
 fn fill(
@@ -122,12 +112,7 @@ fn fill(
             let Source::Template(sample) = Source::read(SAMPLE, Syntax::Liquid)? else {
                 unreachable!("the sample has a subject");
             };
-            sample.fill(
-                Some(layout),
-                &templates.language(name, &sample, to),
-                to,
-                budget,
-            )
+            sample.fill(Some(layout), &templates.language(name, &sample, to), to, budget)
         }
     }
 }
@@ -152,10 +137,7 @@ pub async fn send_test(
     let now = crate::clock::wall();
     let id = compose::message_id(&format!("test {} {}", now.0, email.to));
     let message = compose::encode(email.clone(), &id, &relay.from().email)?;
-    let mut response = v1::SendTestEmailResponse {
-        email: Some(email),
-        ..Default::default()
-    };
+    let mut response = v1::SendTestEmailResponse { email: Some(email), ..Default::default() };
     response.reply = match relay.inbox() {
         None => relay.send_now(message).await?,
         Some(inbox) => {

@@ -140,7 +140,7 @@ impl Relay {
         }
         if !config.rate.is_finite() || config.rate < 0.0 {
             return Err(
-                "email.rate is negative: expected messages per second, or 0 for no limit".into(),
+                "email.rate is negative: expected messages per second, or 0 for no limit".into()
             );
         }
         let hello = match config.hello.as_str() {
@@ -160,12 +160,7 @@ impl Relay {
             timeout: Duration::from_secs(or(config.timeout_seconds, TIMEOUT_SECONDS).into()),
         };
         let url = url.to_string();
-        Ok(Relay::assemble(
-            config,
-            url,
-            from,
-            Destination::Smtp(target),
-        ))
+        Ok(Relay::assemble(config, url, from, Destination::Smtp(target)))
     }
 
     /// A relay that keeps all mail in an [`Inbox`] instead of sending it.
@@ -187,10 +182,7 @@ impl Relay {
     /// As for [`Relay::with_inbox`].
     fn for_sandboxes(real: Option<&Relay>) -> Result<Relay, String> {
         let config = real.map(|real| real.config.clone()).unwrap_or_default();
-        Relay::with_inbox(RelayConfig {
-            rate: 0.0,
-            ..config
-        })
+        Relay::with_inbox(RelayConfig { rate: 0.0, ..config })
     }
 
     fn assemble(
@@ -259,11 +251,7 @@ impl Relay {
     /// every attempt at one message.
     pub(super) async fn turn(&self, key: &str, priority: Priority) -> Turn {
         let limits = || Some(self.limits.clone());
-        let turn = self
-            .limiter
-            .enqueue(priority)
-            .turn(limits, std::future::pending::<()>)
-            .await;
+        let turn = self.limiter.enqueue(priority).turn(limits, std::future::pending::<()>).await;
         let mut turn = turn.unwrap_or_else(|| unreachable!("the relay's limits are always there"));
         turn.attempts(xxhash_rust::xxh3::xxh3_64(key.as_bytes()));
         turn
@@ -387,23 +375,17 @@ impl Relay {
     pub(super) async fn send_now(&self, message: Message) -> Result<String, String> {
         let sending = async {
             let proceed = std::future::ready(Ok::<(), std::convert::Infallible>(()));
-            let Ok(reply) = self
-                .transfer(self.connection().await?, &message, 1, proceed)
-                .await?;
+            let Ok(reply) = self.transfer(self.connection().await?, &message, 1, proceed).await?;
             Ok(reply)
         };
-        sending
-            .await
-            .map_err(|error: SendError| format!("{}: {}", self.limits.url, error.text))
+        sending.await.map_err(|error: SendError| format!("{}: {}", self.limits.url, error.text))
     }
 }
 
 /// Whether a name can be sent in `EHLO`.
 pub fn is_host_name(name: &str) -> bool {
     (1..=253).contains(&name.len())
-        && name
-            .bytes()
-            .all(|b| b.is_ascii_alphanumeric() || b"-.".contains(&b))
+        && name.bytes().all(|b| b.is_ascii_alphanumeric() || b"-.".contains(&b))
 }
 
 fn is_here(host: &str) -> bool {
@@ -429,21 +411,13 @@ mod tests {
         ] {
             assert!(Relay::new(config(good)).is_ok(), "{good}");
         }
-        for bad in [
-            "",
-            "mail.example.org",
-            "http://x",
-            "smtp://ann:secret@x",
-            "smtp://x?tls=maybe",
-        ] {
+        for bad in ["", "mail.example.org", "http://x", "smtp://ann:secret@x", "smtp://x?tls=maybe"]
+        {
             let error = Relay::new(config(bad)).err().unwrap_or_default();
             assert!(error.contains("email."), "{bad}: {error}");
             assert!(!error.contains("secret"), "{error}");
         }
-        let from = RelayConfig {
-            from: "nobody".into(),
-            ..config("smtp://x")
-        };
+        let from = RelayConfig { from: "nobody".into(), ..config("smtp://x") };
         assert!(Relay::new(from).is_err());
     }
 }

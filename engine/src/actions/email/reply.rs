@@ -54,20 +54,13 @@ pub(super) fn classify(step: SmtpStep, code: u16, text: &str, recipient: &str) -
         && (matches!(status, Some((1 | 2, _))) || mentions(&["domain", "mailbox", "greylist"]));
     // A limit on messages per connection is not treated as throttling, because reconnecting resets it.
     let about_connection = step == SmtpStep::Sender && mentions(&["session", "connection"]);
-    let about_rate = mentions(&[
-        "throttl",
-        "too many",
-        "too much",
-        "too fast",
-        "too quick",
-        "slow down",
-    ]) || text
-        .split(|c: char| !c.is_alphabetic())
-        .any(|word| word.starts_with("rate"))
-        || (code == 454
-            && step != SmtpStep::Handshake
-            && !about_us
-            && !mentions(&["denied", "tls"]));
+    let about_rate =
+        mentions(&["throttl", "too many", "too much", "too fast", "too quick", "slow down"])
+            || text.split(|c: char| !c.is_alphabetic()).any(|word| word.starts_with("rate"))
+            || (code == 454
+                && step != SmtpStep::Handshake
+                && !about_us
+                && !mentions(&["denied", "tls"]));
     match (code / 100, step, status) {
         (4, ..) if about_rate && !about_recipient && !about_connection => Fault::Throttled,
         _ if code == 421 || matches!(step, SmtpStep::Handshake | SmtpStep::Sender) => {
@@ -86,13 +79,8 @@ pub(super) fn classify(step: SmtpStep, code: u16, text: &str, recipient: &str) -
         (5, _, None) if code == 554 && mentions(&MALFORMED_ADDRESS) => Fault::Message,
         // These statuses add nothing to the reply code, so classify the reply by its wording.
         (5, SmtpStep::Recipient, None | Some((0 | 5, _) | (1, 0))) if !about_us => {
-            let unknown = [
-                "unknown user",
-                "user unknown",
-                "no such",
-                "not exist",
-                "unknown recipient",
-            ];
+            let unknown =
+                ["unknown user", "user unknown", "no such", "not exist", "unknown recipient"];
             let policy = [
                 "relay",
                 "rcpthosts",
@@ -145,22 +133,14 @@ mod tests {
     fn only_a_refusal_of_the_recipient_is_a_bounce() {
         for (step, reply, expected) in [
             (Recipient, "550 5.1.1 no such user", HardBounce),
-            (
-                Recipient,
-                "501 5.1.3 Bad recipient address syntax",
-                HardBounce,
-            ),
+            (Recipient, "501 5.1.3 Bad recipient address syntax", HardBounce),
             (
                 Recipient,
                 "550 5.1.1 <sender@example.org>: User unknown in relay recipient table",
                 HardBounce,
             ),
             (Recipient, "550 5.2.1 mailbox disabled", HardBounce),
-            (
-                Recipient,
-                "556 5.1.10 the domain accepts no mail",
-                HardBounce,
-            ),
+            (Recipient, "556 5.1.10 the domain accepts no mail", HardBounce),
             (Recipient, "550 nobody of that name", HardBounce),
             (Recipient, "550 5.5.0 mailbox unavailable", HardBounce),
             (Recipient, "550 no mailbox here (#5.1.1)", HardBounce),
@@ -172,11 +152,7 @@ mod tests {
             (Recipient, "554 5.7.1 Relay access denied", Relay),
             (Recipient, "454 4.7.1 Relay access denied", Relay),
             (Recipient, "550 relay not permitted", Relay),
-            (
-                Recipient,
-                "553 that domain is not in my list of rcpthosts (#5.7.1)",
-                Relay,
-            ),
+            (Recipient, "553 that domain is not in my list of rcpthosts (#5.7.1)", Relay),
             (
                 Recipient,
                 "550 5.1.0 <shop@example.org>: Sender address rejected: User unknown",
@@ -198,21 +174,13 @@ mod tests {
             (Data, "421 4.3.2 shutting down", RelayDown),
             (Sender, "550 5.1.1 no such user", RelayDown),
             (Sender, "553 5.7.1 not verified", RelayDown),
-            (
-                Data,
-                "454 Throttling failure: Maximum sending rate exceeded",
-                Throttled,
-            ),
+            (Data, "454 Throttling failure: Maximum sending rate exceeded", Throttled),
             (Sender, "450 4.7.1 too much mail from 10.0.0.1", Throttled),
             (Recipient, "451 Ratelimit exceeded", Throttled),
             (Recipient, "454 try later", Throttled),
             (Handshake, "421 too many connections", Throttled),
             (Sender, "452 too many messages in this session", RelayDown),
-            (
-                Recipient,
-                "450 4.2.1 receiving mail too quickly",
-                RecipientBusy,
-            ),
+            (Recipient, "450 4.2.1 receiving mail too quickly", RecipientBusy),
             (Data, "451 4.3.0 cannot generate an ID", Relay),
             (Handshake, "554 no service here", RelayDown),
         ] {

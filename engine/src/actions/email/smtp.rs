@@ -34,11 +34,7 @@ pub(super) struct SendError {
 
 impl SendError {
     pub fn down(text: impl Into<String>) -> SendError {
-        SendError {
-            fault: Fault::RelayDown,
-            text: text.into(),
-            code: None,
-        }
+        SendError { fault: Fault::RelayDown, text: text.into(), code: None }
     }
 }
 
@@ -85,9 +81,7 @@ impl Connection {
         let failed =
             |what: &'static str| move |error: Error| refusal(SmtpStep::Handshake, what, &error, "");
         let handshake = async {
-            let implicit = (target.security == Security::Implicit)
-                .then(&tls)
-                .transpose();
+            let implicit = (target.security == Security::Implicit).then(&tls).transpose();
             let address = (target.host.as_str(), target.port);
             let connecting = AsyncSmtpConnection::connect_tokio1(
                 address,
@@ -104,14 +98,10 @@ impl Connection {
                 Security::Opportunistic | Security::Implicit | Security::Never => None,
             };
             if let Some(tls) = upgrade {
-                smtp.starttls(tls, &target.hello)
-                    .await
-                    .map_err(failed("STARTTLS"))?;
+                smtp.starttls(tls, &target.hello).await.map_err(failed("STARTTLS"))?;
             }
             if let Some(login) = login {
-                smtp.auth(DEFAULT_MECHANISMS, &login)
-                    .await
-                    .map_err(failed("logging in"))?;
+                smtp.auth(DEFAULT_MECHANISMS, &login).await.map_err(failed("logging in"))?;
             }
             Ok(smtp)
         };
@@ -151,11 +141,7 @@ impl Connection {
         let international = !from.to_string().is_ascii() || !to.to_string().is_ascii();
         let eight_bit = MailParameter::Body(MailBodyParameter::EightBitMime);
         for (needed, extension, parameter) in [
-            (
-                international,
-                Extension::SmtpUtfEight,
-                MailParameter::SmtpUtfEight,
-            ),
+            (international, Extension::SmtpUtfEight, MailParameter::SmtpUtfEight),
             (!message.is_ascii(), Extension::EightBitMime, eight_bit),
         ] {
             if needed && !self.smtp.server_info().supports_feature(extension) {
@@ -192,15 +178,7 @@ impl Connection {
         within: Duration,
     ) -> Result<String, SendError> {
         let within = within.min(self.timeout);
-        expect(
-            SmtpStep::Data,
-            DATA,
-            &[354],
-            to,
-            within,
-            self.smtp.command(Data),
-        )
-        .await?;
+        expect(SmtpStep::Data, DATA, &[354], to, within, self.smtp.command(Data)).await?;
         // Use the full timeout: the relay may still deliver a message that timed out, and the retry would duplicate it.
         let transfer = self.smtp.message(message);
         let reply = expect(SmtpStep::Data, MESSAGE, &[250], to, self.timeout, transfer).await?;
@@ -218,20 +196,14 @@ async fn expect(
     within: Duration,
     exchange: impl Future<Output = Result<Response, Error>>,
 ) -> Result<String, SendError> {
-    let reply = tokio::time::timeout(within, exchange)
-        .await
-        .map_err(|_| timed_out(what, within))?;
+    let reply =
+        tokio::time::timeout(within, exchange).await.map_err(|_| timed_out(what, within))?;
     let reply = reply.map_err(|error| refusal(step, what, &error, to.as_ref()))?;
-    let text = shorten(&format!(
-        "{} {}",
-        reply.code(),
-        reply.message().collect::<Vec<_>>().join(" ")
-    ));
+    let text =
+        shorten(&format!("{} {}", reply.code(), reply.message().collect::<Vec<_>>().join(" ")));
     match accepted.iter().any(|code| reply.has_code(*code)) {
         true => Ok(text),
-        false => Err(SendError::down(format!(
-            "{what} got an unexpected reply: {text}"
-        ))),
+        false => Err(SendError::down(format!("{what} got an unexpected reply: {text}"))),
     }
 }
 

@@ -98,11 +98,7 @@ impl Template {
 
     fn unfilled_html(&self) -> String {
         let (marked, colour) = (self.body.written(), self.colour.unwrap_or_default());
-        let html = self
-            .format
-            .render(&marked, &marked.text, colour)
-            .unwrap_or_default()
-            .html;
+        let html = self.format.render(&marked, &marked.text, colour).unwrap_or_default().html;
         match self.format == Format::Document {
             true => html,
             false => layout::bare(&html, Style::default()),
@@ -173,11 +169,7 @@ impl Template {
             text: Some(text),
             html: Some(html),
             omitted: distinct(omitted),
-            advice: distinct(
-                empty
-                    .chain(values.date_warnings)
-                    .chain(self.misplaced.clone()),
-            ),
+            advice: distinct(empty.chain(values.date_warnings).chain(self.misplaced.clone())),
             missing,
             revision: 0,
             language: match language {

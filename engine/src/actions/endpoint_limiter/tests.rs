@@ -14,10 +14,7 @@ fn endpoint(concurrency: u32) -> v1::Endpoint {
 }
 
 fn failing() -> EndpointHealth {
-    EndpointHealth::Failing {
-        error: "refused".into(),
-        rest: Duration::ZERO,
-    }
+    EndpointHealth::Failing { error: "refused".into(), rest: Duration::ZERO }
 }
 
 fn turn(place: Ticket, endpoint: &v1::Endpoint) -> impl Future<Output = Option<Turn>> + use<> {
@@ -51,9 +48,7 @@ async fn attempts_start_in_queue_order_regardless_of_polling_order() {
 #[tokio::test(start_paused = true)]
 async fn the_concurrency_limit_is_respected() {
     let limiter: Arc<EndpointLimiter> = Arc::default();
-    let first = turn(limiter.enqueue(Normal), &endpoint(1))
-        .await
-        .expect("a turn");
+    let first = turn(limiter.enqueue(Normal), &endpoint(1)).await.expect("a turn");
     let mut second = Box::pin(turn(limiter.enqueue(Normal), &endpoint(1)));
     assert!(futures::poll!(&mut second).is_pending());
     let state = limiter.state(&endpoint(1), Default::default());
@@ -67,15 +62,11 @@ async fn an_open_breaker_blocks_all_attempts_except_one_trial() {
     let limiter: Arc<EndpointLimiter> = Arc::default();
     let endpoint = endpoint(8);
     for _ in 0..2 {
-        let turn = turn(limiter.enqueue(Normal), &endpoint)
-            .await
-            .expect("a turn");
+        let turn = turn(limiter.enqueue(Normal), &endpoint).await.expect("a turn");
         turn.ended(failing());
     }
     let start = Instant::now();
-    let trial = turn(limiter.enqueue(Normal), &endpoint)
-        .await
-        .expect("a turn");
+    let trial = turn(limiter.enqueue(Normal), &endpoint).await.expect("a turn");
     assert_eq!(start.elapsed(), Duration::from_secs(1), "after the pause");
     let mut next = Box::pin(turn(limiter.enqueue(Normal), &endpoint));
     assert!(futures::poll!(&mut next).is_pending(), "one at a time");
@@ -87,9 +78,7 @@ async fn an_open_breaker_blocks_all_attempts_except_one_trial() {
     trial.ended(EndpointHealth::Done);
     let state = limiter.state(&endpoint, Default::default());
     assert_eq!(state.breaker(), v1::Breaker::Closed);
-    turn(limiter.enqueue(Normal), &endpoint)
-        .await
-        .expect("a turn");
+    turn(limiter.enqueue(Normal), &endpoint).await.expect("a turn");
     assert_eq!(start.elapsed(), Duration::from_secs(2));
 }
 
@@ -98,29 +87,19 @@ async fn an_aborted_trial_leaves_the_trial_to_the_next() {
     let limiter: Arc<EndpointLimiter> = Arc::default();
     let endpoint = endpoint(8);
     for _ in 0..2 {
-        let turn = turn(limiter.enqueue(Normal), &endpoint)
-            .await
-            .expect("a turn");
+        let turn = turn(limiter.enqueue(Normal), &endpoint).await.expect("a turn");
         turn.ended(failing());
     }
-    drop(
-        turn(limiter.enqueue(Normal), &endpoint)
-            .await
-            .expect("the trial"),
-    );
+    drop(turn(limiter.enqueue(Normal), &endpoint).await.expect("the trial"));
     let start = Instant::now();
-    turn(limiter.enqueue(Normal), &endpoint)
-        .await
-        .expect("the trial");
+    turn(limiter.enqueue(Normal), &endpoint).await.expect("the trial");
     assert_eq!(start.elapsed(), Duration::ZERO);
 }
 
 #[tokio::test(start_paused = true)]
 async fn dropping_a_ticket_unblocks_the_next() {
     let limiter: Arc<EndpointLimiter> = Arc::default();
-    let running = turn(limiter.enqueue(Normal), &endpoint(1))
-        .await
-        .expect("a turn");
+    let running = turn(limiter.enqueue(Normal), &endpoint(1)).await.expect("a turn");
     let mut gone = Box::pin(turn(limiter.enqueue(Normal), &endpoint(1)));
     let mut next = Box::pin(turn(limiter.enqueue(Normal), &endpoint(1)));
     assert!(futures::poll!(&mut gone).is_pending());
@@ -139,9 +118,7 @@ async fn a_changed_endpoint_closes_its_breaker_and_is_used_at_once() {
         let turn = turn(limiter.enqueue(Normal), &old).await.expect("a turn");
         turn.ended(failing());
     }
-    let trial = turn(limiter.enqueue(Normal), &old)
-        .await
-        .expect("the trial");
+    let trial = turn(limiter.enqueue(Normal), &old).await.expect("the trial");
     let (tx, rx) = tokio::sync::watch::channel(Some(old));
     let start = Instant::now();
     let waiting = limiter.enqueue(Normal).turn(
@@ -153,10 +130,7 @@ async fn a_changed_endpoint_closes_its_breaker_and_is_used_at_once() {
     );
     let mut waiting = Box::pin(waiting);
     assert!(futures::poll!(&mut waiting).is_pending());
-    let new = v1::Endpoint {
-        url: "http://localhost/fixed".into(),
-        ..endpoint(8)
-    };
+    let new = v1::Endpoint { url: "http://localhost/fixed".into(), ..endpoint(8) };
     tx.send_replace(Some(new.clone()));
     let turn = waiting.await.expect("a turn");
     assert_eq!(turn.endpoint(), &new);
@@ -167,21 +141,15 @@ async fn a_changed_endpoint_closes_its_breaker_and_is_used_at_once() {
     assert_eq!(limiter.state(&new, Default::default()).failures, 0);
     // Deleting the endpoint ends the wait.
     tx.send_replace(None);
-    let gone = limiter
-        .enqueue(Normal)
-        .turn(|| rx.borrow().clone(), pending::<()>);
+    let gone = limiter.enqueue(Normal).turn(|| rx.borrow().clone(), pending::<()>);
     assert!(gone.await.is_none());
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_gone_endpoint_gets_nothing_until_it_is_saved_again() {
     let limiter: Arc<EndpointLimiter> = Arc::default();
-    let first = turn(limiter.enqueue(Normal), &endpoint(8))
-        .await
-        .expect("a turn");
-    first.ended(EndpointHealth::Gone {
-        error: "410 Gone".into(),
-    });
+    let first = turn(limiter.enqueue(Normal), &endpoint(8)).await.expect("a turn");
+    first.ended(EndpointHealth::Gone { error: "410 Gone".into() });
     let (tx, rx) = tokio::sync::watch::channel(endpoint(8));
     let mut waiting = Box::pin(limiter.enqueue(Normal).turn(
         || Some(rx.borrow().clone()),
@@ -201,10 +169,7 @@ async fn a_gone_endpoint_gets_nothing_until_it_is_saved_again() {
     assert_eq!((shown.waiting, shown.error.as_str()), (1, "410 Gone"));
     // The catalog also records that the endpoint is disabled, so every node knows, even after a restart.
     let disabled = v1::Endpoint {
-        disabled: Some(v1::EndpointDisabled {
-            at: 7,
-            why: "410 Gone".into(),
-        }),
+        disabled: Some(v1::EndpointDisabled { at: 7, why: "410 Gone".into() }),
         ..endpoint(8)
     };
     tx.send_replace(disabled.clone());
@@ -212,16 +177,9 @@ async fn a_gone_endpoint_gets_nothing_until_it_is_saved_again() {
     let shown = state(&disabled);
     assert!(shown.disabled && shown.failing_since == Some(7));
     assert_eq!(shown.error, "410 Gone");
-    let again = v1::Endpoint {
-        put_at: 8,
-        ..endpoint(8)
-    };
+    let again = v1::Endpoint { put_at: 8, ..endpoint(8) };
     let shown = state(&again);
-    assert_eq!(
-        shown.breaker(),
-        v1::Breaker::Closed,
-        "before anything is sent"
-    );
+    assert_eq!(shown.breaker(), v1::Breaker::Closed, "before anything is sent");
     tx.send_replace(again);
     assert!(waiting.await.is_some());
 }
@@ -229,15 +187,10 @@ async fn a_gone_endpoint_gets_nothing_until_it_is_saved_again() {
 #[tokio::test(start_paused = true)]
 async fn the_rate_holds_whatever_the_concurrency() {
     let limiter: Arc<EndpointLimiter> = Arc::default();
-    let endpoint = v1::Endpoint {
-        rate: 4.0,
-        ..endpoint(100)
-    };
+    let endpoint = v1::Endpoint { rate: 4.0, ..endpoint(100) };
     let start = Instant::now();
     for _ in 0..12 {
-        let turn = turn(limiter.enqueue(Normal), &endpoint)
-            .await
-            .expect("a turn");
+        let turn = turn(limiter.enqueue(Normal), &endpoint).await.expect("a turn");
         turn.ended(EndpointHealth::Done);
     }
     // Four at once, then eight more in two seconds.
@@ -249,10 +202,7 @@ async fn the_rate_holds_whatever_the_concurrency() {
 #[tokio::test(start_paused = true)]
 async fn an_urgent_attempt_overtakes_one_that_is_waiting_for_the_rate() {
     let limiter: Arc<EndpointLimiter> = Arc::default();
-    let endpoint = v1::Endpoint {
-        rate: 1.0,
-        ..endpoint(8)
-    };
+    let endpoint = v1::Endpoint { rate: 1.0, ..endpoint(8) };
     let start = Instant::now();
     let _first = turn(limiter.enqueue(Bulk), &endpoint).await;
     let bulk = tokio::spawn(turn(limiter.enqueue(Bulk), &endpoint));

@@ -46,10 +46,7 @@ impl Refusal {
     }
 
     pub(in crate::actions) fn unrenderable(error: &str) -> Refusal {
-        Refusal::new(
-            Refusal::UNRENDERABLE,
-            format!("the message would fail: {error}"),
-        )
+        Refusal::new(Refusal::UNRENDERABLE, format!("the message would fail: {error}"))
     }
 }
 
@@ -149,10 +146,7 @@ impl Forecast<'_> {
             }
         }
         if all.is_empty() && has_bypassed {
-            all.push(Err(Refusal::new(
-                "no_message",
-                "their branch of the journey has no message",
-            )));
+            all.push(Err(Refusal::new("no_message", "their branch of the journey has no message")));
         }
         Ok(all)
     }
@@ -163,10 +157,7 @@ impl Forecast<'_> {
         }
         let declared = |action| recipients::declared(&self.shard.view(), self.workspace, action);
         defined.kind.can_be_message()
-            && (defined
-                .to
-                .iter()
-                .any(|to| self.policy().concerns(&to.source))
+            && (defined.to.iter().any(|to| self.policy().concerns(&to.source))
                 || action.and_then(declared).is_some())
     }
 
@@ -180,15 +171,9 @@ impl Forecast<'_> {
         let (view, audience) = (self.shard.view(), audience(defined));
         let is_email = action.kind.goes_to(Destination::Relay);
         let place = (&*view, self.workspace);
-        let checked = inquiry_of(
-            self.context,
-            place,
-            self.customer,
-            (defined, action),
-            audience,
-        )
-        .map_err(|error| Refusal::unrenderable(&error))
-        .and_then(|inquiry| self.check(&inquiry, is_email, is_email));
+        let checked = inquiry_of(self.context, place, self.customer, (defined, action), audience)
+            .map_err(|error| Refusal::unrenderable(&error))
+            .and_then(|inquiry| self.check(&inquiry, is_email, is_email));
         let departure = match (checked, channel(action)) {
             (Ok(()), Some(channel)) if audience == Audience::Customer => self.departure(channel)?,
             (checked, _) => checked.map(|()| self.at),
@@ -206,11 +191,8 @@ impl Forecast<'_> {
         let to = defined.to.as_ref().map(|to| to.source.replace(' ', ""));
         let needs_address = is_email && to.is_none_or(|to| to.contains("{{customer.email}}"));
         let address = self.address().filter(|_| needs_address);
-        let mut inquiry = Inquiry::new(
-            self.customer,
-            address,
-            self.policy().topic_of(&defined.options),
-        );
+        let mut inquiry =
+            Inquiry::new(self.customer, address, self.policy().topic_of(&defined.options));
         inquiry.audience = audience(defined);
         if !is_email {
             inquiry.recipients = addresses_of(self.customer, "phone");

@@ -42,9 +42,7 @@ impl Hosts {
         if text.eq_ignore_ascii_case(PUBLIC) {
             return Some(Hosts::Public);
         }
-        let (address, prefix) = text
-            .split_once('/')
-            .map_or((text, None), |(a, p)| (a, Some(p)));
+        let (address, prefix) = text.split_once('/').map_or((text, None), |(a, p)| (a, Some(p)));
         let Ok(address) = address.parse::<IpAddr>() else {
             return Domains::parse(text).map(Hosts::Named);
         };
@@ -170,10 +168,7 @@ impl Destinations {
             return Ok(None);
         };
         let port = url.port_or_known_default();
-        let entries = list
-            .entries
-            .iter()
-            .filter_map(|text| Destination::parse(text).ok());
+        let entries = list.entries.iter().filter_map(|text| Destination::parse(text).ok());
         let entries = entries.filter(|entry| entry.port.is_none() || entry.port == port);
         let allowed = Destinations(entries.map(|entry| entry.hosts).collect());
         let host = url.host_str().unwrap_or_default();

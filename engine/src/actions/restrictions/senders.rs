@@ -99,16 +99,12 @@ impl Senders {
         let mut sources = vec![library.parsed(saved).ok()?];
         if let Some(layout) = layout_name(saved).filter(|_| !sources[0].has_sender()) {
             let variants = library.with_variants(layout);
-            sources = variants
-                .filter_map(|one| library.parsed(one).ok())
-                .collect();
+            sources = variants.filter_map(|one| library.parsed(one).ok()).collect();
         }
-        sources
-            .iter()
-            .find_map(|source| match source.fixed_sender() {
-                Some(from) => self.check_address(&from).err(),
-                None if source.has_sender() || is_layout(saved) => None,
-                None => self.default_problem(relay),
-            })
+        sources.iter().find_map(|source| match source.fixed_sender() {
+            Some(from) => self.check_address(&from).err(),
+            None if source.has_sender() || is_layout(saved) => None,
+            None => self.default_problem(relay),
+        })
     }
 }

@@ -51,25 +51,13 @@ fn a_name_allows_only_public_addresses_and_a_network_allows_any_name() {
         ("10.1.0.0/16", "https://a.example/", "10.1.2.3", true),
         ("10.1.0.0/16", "https://a.example/", "10.2.0.0", false),
         ("10.1.0.0/16", "https://a.example/", PUBLIC, false),
-        (
-            "10.1.0.0/16",
-            "http://[::ffff:10.1.2.3]/",
-            "::ffff:10.1.2.3",
-            true,
-        ),
-        (
-            "10.1.2.3:80 public",
-            "https://a.example/",
-            "10.1.2.3",
-            false,
-        ),
+        ("10.1.0.0/16", "http://[::ffff:10.1.2.3]/", "::ffff:10.1.2.3", true),
+        ("10.1.2.3:80 public", "https://a.example/", "10.1.2.3", false),
         ("::/0", "https://a.example/", "::ffff:127.0.0.1", false),
         ("fd12::/16", "http://[fd12::1]/", "fd12::1", true),
     ] {
-        let workspace = Workspace {
-            allowed_destinations: Some(list(entries)),
-            ..Workspace::default()
-        };
+        let workspace =
+            Workspace { allowed_destinations: Some(list(entries)), ..Workspace::default() };
         let url = url::Url::parse(url).unwrap();
         let allowed = Destinations::check(&workspace, &url).is_ok_and(|allowed| {
             let host = url.host_str().unwrap();
@@ -99,13 +87,7 @@ fn a_sender_is_judged_by_its_address_alone() {
     ] {
         assert_eq!(senders.check(from).is_ok(), expected, "{from}");
     }
-    for text in [
-        "",
-        "*",
-        "@shop.example",
-        "*@shop.example",
-        "https://shop.example",
-    ] {
+    for text in ["", "*", "@shop.example", "*@shop.example", "https://shop.example"] {
         assert!(sender_entry(text).is_err(), "{text}");
     }
 }

@@ -28,16 +28,14 @@ impl Scheduler {
     ) -> bool {
         let key = ExecutionKey::of(execution);
         let priority = match owed.action.kind.is_outgoing() {
-            true => self
-                .priority_ahead(who, execution, owed)
-                .unwrap_or_else(|| {
-                    Priority::of(
-                        &self.context.view(),
-                        &who.workspace,
-                        (customer, execution),
-                        owed.number,
-                    )
-                }),
+            true => self.priority_ahead(who, execution, owed).unwrap_or_else(|| {
+                Priority::of(
+                    &self.context.view(),
+                    &who.workspace,
+                    (customer, execution),
+                    owed.number,
+                )
+            }),
             false => Priority::Normal,
         };
         let queue = queue_of(who, &owed.action, priority);

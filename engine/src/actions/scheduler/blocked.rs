@@ -18,11 +18,7 @@ pub(super) struct Blocked {
 
 impl Blocked {
     pub(super) fn new(started: Time) -> Blocked {
-        Blocked {
-            waiting: BTreeMap::new(),
-            woken: BTreeMap::new(),
-            started,
-        }
+        Blocked { waiting: BTreeMap::new(), woken: BTreeMap::new(), started }
     }
 
     /// When a workspace last became able to send; `now` while it still has blocked customers.

@@ -43,22 +43,12 @@ impl Scheduler {
             }
             let is_frozen = customer.linking.is_frozen();
             let waiting = order::waiting(&self.context.view(), customer);
-            for (n, execution) in customer
-                .executions
-                .iter()
-                .enumerate()
-                .filter(|_| !is_frozen)
-            {
+            for (n, execution) in customer.executions.iter().enumerate().filter(|_| !is_frozen) {
                 let waits = |number| waiting.contains(&(n, number));
                 let due = self.examine_execution(hash, customer, execution, waits, now, &mut work);
                 next = [next, due].into_iter().flatten().min();
             }
-            for journey in customer
-                .customer
-                .queued_journeys()
-                .into_iter()
-                .filter(|_| !is_frozen)
-            {
+            for journey in customer.customer.queued_journeys().into_iter().filter(|_| !is_frozen) {
                 let due = self.examine_entries(hash, customer, journey, now);
                 next = [next, due].into_iter().flatten().min();
             }
@@ -112,20 +102,10 @@ impl Scheduler {
         let who = CustomerKey::of(hash, customer);
         let progress = customer.customer.queue_progress(&journey);
         let ours = (who, ExecutionKey::new(journey, None, 0));
-        let retry = self
-            .left_alone
-            .get(&ours)
-            .map(|left| left.until)
-            .filter(|until| *until > now);
+        let retry = self.left_alone.get(&ours).map(|left| left.until).filter(|until| *until > now);
         if retry.is_none() && !self.busy.contains(&ours) {
             let execution = ours.1.clone();
-            self.start(
-                ours.0,
-                ours.1,
-                progress,
-                Input::Release { execution },
-                false,
-            );
+            self.start(ours.0, ours.1, progress, Input::Release { execution }, false);
         }
         retry
     }
@@ -188,12 +168,8 @@ impl Scheduler {
             let is_work = owed.action.kind.is_work() && !is_captured;
             let who = (&*customer.customer, execution);
             let resumed = self.blocked.resumed(&customer.workspace, now);
-            let standing = self
-                .runner
-                .screen(&view, &customer.workspace, who, owed, resumed);
-            let postponed = owed
-                .next
-                .filter(|at| *at > now && !self.hurried.contains(&action));
+            let standing = self.runner.screen(&view, &customer.workspace, who, owed, resumed);
+            let postponed = owed.next.filter(|at| *at > now && !self.hurried.contains(&action));
             match (standing, postponed) {
                 (Standing::Wanted, Some(at)) => {
                     if owed.action.kind.can_be_message() {
@@ -267,9 +243,7 @@ impl Scheduler {
             self.park(Some(Daily::Moves), &who, execution);
         } else if owed::owes_release(execution) {
             if self.gate_open(&who, &key) {
-                let input = Input::Release {
-                    execution: key.clone(),
-                };
+                let input = Input::Release { execution: key.clone() };
                 self.start(who, key, execution.next, input, false);
                 return next;
             }
@@ -300,9 +274,8 @@ impl Scheduler {
 
     fn gate_open(&self, who: &CustomerKey, key: &ExecutionKey) -> bool {
         let view = self.context.view();
-        let state = view
-            .workspace(&who.workspace)
-            .map_or(JourneyState::Active, |w| w.state(&key.journey));
+        let state =
+            view.workspace(&who.workspace).map_or(JourneyState::Active, |w| w.state(&key.journey));
         matches!(state, JourneyState::Active | JourneyState::Draining)
     }
 }

@@ -62,15 +62,11 @@ impl LagTracker {
         }
         for found in &mut self.found_queued {
             let same = |old: &&Queued| (old.kind, old.attempt) == (found.kind, found.attempt);
-            found.since = before
-                .iter()
-                .find(same)
-                .map_or(found.since, |old| old.since);
+            found.since = before.iter().find(same).map_or(found.since, |old| old.since);
             let counts = self.counts.entry(found.kind).or_default();
             *counts.entry(found.since).or_default() += 1;
         }
-        self.queued
-            .insert(hash, self.found_queued.drain(..).collect());
+        self.queued.insert(hash, self.found_queued.drain(..).collect());
     }
 
     /// Stops tracking a customer hash that has nothing due any more. If it still has due work, the next examination updates its

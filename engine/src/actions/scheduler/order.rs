@@ -10,10 +10,7 @@ use std::collections::HashSet;
 pub(super) fn waiting(view: &View, customer: &CustomerState) -> HashSet<(usize, u64)> {
     let mut pending = Vec::new();
     for (position, execution) in customer.executions.iter().enumerate() {
-        let sent = execution
-            .owed
-            .iter()
-            .filter(|o| o.action.kind.has_endpoint());
+        let sent = execution.owed.iter().filter(|o| o.action.kind.has_endpoint());
         pending.extend(sent.map(|owed| (position, owed)));
     }
     if pending.len() < 2 {
@@ -30,7 +27,5 @@ pub(super) fn waiting(view: &View, customer: &CustomerState) -> HashSet<(usize, 
         record.is_some_and(|record| !busy.insert((action.to.clone(), record)))
     });
     let waiting = pending.into_iter();
-    waiting
-        .map(|(position, owed)| (position, owed.number))
-        .collect()
+    waiting.map(|(position, owed)| (position, owed.number)).collect()
 }

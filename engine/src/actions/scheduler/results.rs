@@ -33,12 +33,8 @@ impl Scheduler {
             self.look(hash);
             return;
         };
-        let input = Input::ActionResult {
-            execution: ours.1.clone(),
-            action: number,
-            attempt,
-            result,
-        };
+        let input =
+            Input::ActionResult { execution: ours.1.clone(), action: number, attempt, result };
         let sent = Sent {
             customer: ours.0,
             key: ours.1,
@@ -59,21 +55,13 @@ impl Scheduler {
         };
         self.attempting.insert(action.clone());
         let (who, key, number) = action;
-        self.record(
-            (who, key),
-            Some(known.execution),
-            number,
-            known.attempt,
-            known.result,
-        );
+        self.record((who, key), Some(known.execution), number, known.attempt, known.result);
     }
 
     /// Schedules a saved result to be submitted again, unless it has been applied. Returns whether it was scheduled.
     pub(super) fn resubmit_later(&mut self, action: &ActionId, reply: &Reply) -> bool {
-        let is_transient = matches!(
-            reply,
-            Reply::Unknown(_) | Reply::NotOwner | Reply::Overloaded { .. }
-        );
+        let is_transient =
+            matches!(reply, Reply::Unknown(_) | Reply::NotOwner | Reply::Overloaded { .. });
         let Some(known) = self.context.outlet.result(action) else {
             return false;
         };
@@ -101,10 +89,7 @@ impl Scheduler {
             return false;
         };
         let execution = customer.execution(&key.journey, key.instance.as_deref(), key.run);
-        execution.is_some_and(|e| {
-            e.owed
-                .iter()
-                .any(|o| o.number == *number && o.attempts < attempt)
-        })
+        execution
+            .is_some_and(|e| e.owed.iter().any(|o| o.number == *number && o.attempts < attempt))
     }
 }

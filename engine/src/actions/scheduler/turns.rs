@@ -93,10 +93,7 @@ pub(super) struct Turns {
 impl Turns {
     /// Creates a scheduler's turns. The semaphore `all` is shared with the node's other shards.
     pub fn new(all: Option<Arc<Semaphore>>) -> Turns {
-        Turns {
-            all,
-            ..Turns::default()
-        }
+        Turns { all, ..Turns::default() }
     }
 
     /// Notified when all inputs of a turn have been decided.
@@ -107,18 +104,10 @@ impl Turns {
     /// Begins a turn. It lasts at least until [`Self::rest`].
     pub fn begin(&mut self, mut permit: OwnedSemaphorePermit) {
         let begun = Instant::now();
-        self.in_flight.push_back(InFlight {
-            _permit: permit.split(1),
-            begun,
-            tokens: Vec::new(),
-        });
+        self.in_flight.push_back(InFlight { _permit: permit.split(1), begun, tokens: Vec::new() });
         let share = Share::new(permit, self.ended());
         (self.wanted, self.has_backlog) = (false, false);
-        self.current = Some(Turn {
-            share: Arc::downgrade(&share),
-            begun,
-            started: 0,
-        });
+        self.current = Some(Turn { share: Arc::downgrade(&share), begun, started: 0 });
         self.held = Some(share);
     }
 
@@ -194,10 +183,7 @@ impl Turns {
         self.current
             .take_if(|turn| turn.share.strong_count() == 0 || turn.begun.elapsed() >= LONGEST);
         // Keep the current turn even if all its inputs are answered, because it may fire more timers.
-        let current = self
-            .current
-            .as_ref()
-            .and_then(|_| self.in_flight.pop_back());
+        let current = self.current.as_ref().and_then(|_| self.in_flight.pop_back());
         self.in_flight
             .retain(|turn| !turn.tokens.is_empty() && turn.begun.elapsed() < LONGEST_IN_FLIGHT);
         self.in_flight.extend(current);

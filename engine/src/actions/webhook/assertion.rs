@@ -51,13 +51,8 @@ pub(super) fn sign(oauth: &OAuth2, credential: &str, now: i64) -> Result<String,
     let message = parts.join(".");
     let mut signature = vec![0; key.public().modulus_len()];
     let random = SystemRandom::new();
-    key.sign(
-        &RSA_PKCS1_SHA256,
-        &random,
-        message.as_bytes(),
-        &mut signature,
-    )
-    .map_err(|_| "the assertion could not be signed")?;
+    key.sign(&RSA_PKCS1_SHA256, &random, message.as_bytes(), &mut signature)
+        .map_err(|_| "the assertion could not be signed")?;
     let signature = BASE64_URL_SAFE_NO_PAD.encode(signature);
     Ok(format!("{message}.{signature}"))
 }

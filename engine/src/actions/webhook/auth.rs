@@ -105,13 +105,7 @@ impl Exchange<'_> {
         // The cached token is discarded if any of these settings or secrets changes.
         let asked = (&oauth.scope, &oauth.params, &oauth.subject, &oauth.audience);
         let asked = format!("{asked:?}");
-        let grant: [&str; 5] = [
-            &oauth.token_url,
-            &oauth.client_id,
-            &asked,
-            &secret,
-            &configured,
-        ];
+        let grant: [&str; 5] = [&oauth.token_url, &oauth.client_id, &asked, &secret, &configured];
         cache.adopt(&grant, self.sender.put_at());
         if let Some(rejected) = rejected {
             cache.reject(rejected);
@@ -138,10 +132,9 @@ impl Exchange<'_> {
         let origin = url.origin().ascii_serialization();
         let signed;
         let mut form = match oauth.grant {
-            Grant::RefreshToken => vec![
-                ("grant_type", "refresh_token"),
-                ("refresh_token", refresh_token),
-            ],
+            Grant::RefreshToken => {
+                vec![("grant_type", "refresh_token"), ("refresh_token", refresh_token)]
+            }
             Grant::ClientCredentials => vec![("grant_type", "client_credentials")],
             Grant::JwtBearer => {
                 signed = assertion::sign(oauth, secret, exchange::seconds_now())?;
@@ -158,10 +151,9 @@ impl Exchange<'_> {
         let mut request = self.start(http::Method::POST, url)?;
         match oauth.client_auth {
             _ if has_assertion => {}
-            ClientAuth::Body => form.extend([
-                ("client_id", oauth.client_id.as_str()),
-                ("client_secret", secret),
-            ]),
+            ClientAuth::Body => {
+                form.extend([("client_id", oauth.client_id.as_str()), ("client_secret", secret)])
+            }
             ClientAuth::Basic => {
                 let encode = |text: &str| {
                     form_urlencoded::byte_serialize(text.as_bytes()).collect::<String>()
@@ -170,9 +162,7 @@ impl Exchange<'_> {
                 request = request.header(AUTHORIZATION, format!("Basic {login}"));
             }
         }
-        let request = request
-            .header(CONTENT_TYPE, FORM)
-            .header(ACCEPT, "application/json");
+        let request = request.header(CONTENT_TYPE, FORM).header(ACCEPT, "application/json");
         let sent = request.body(exchange::encode_form(&form)).send().await;
         let response = sent.map_err(|error| self.unreached(&origin, error))?;
         let status = response.status();
@@ -182,10 +172,8 @@ impl Exchange<'_> {
         // Some servers refuse with status 200, so the token's presence decides.
         let Some(access_token) = text("access_token").filter(|_| status.is_success()) else {
             // Quote only the error fields, because the rest of the response could contain a token.
-            let reasons: Vec<&str> = ["error", "error_description"]
-                .into_iter()
-                .filter_map(text)
-                .collect();
+            let reasons: Vec<&str> =
+                ["error", "error_description"].into_iter().filter_map(text).collect();
             let reason = match reasons.as_slice() {
                 [] => "no access token".to_owned(),
                 reasons => self.redactor.quote(&reasons.join(": ")),
@@ -194,12 +182,8 @@ impl Exchange<'_> {
                 "{origin} answered {status} with {reason}; check the client ID and the credentials"
             ));
         };
-        let seconds = body["expires_in"]
-            .as_u64()
-            .or_else(|| text("expires_in")?.parse().ok());
-        let seconds = seconds
-            .filter(|&seconds| seconds > 0)
-            .unwrap_or(DEFAULT_LIFETIME_SECONDS);
+        let seconds = body["expires_in"].as_u64().or_else(|| text("expires_in")?.parse().ok());
+        let seconds = seconds.filter(|&seconds| seconds > 0).unwrap_or(DEFAULT_LIFETIME_SECONDS);
         Ok(Issued {
             access_token: access_token.to_owned(),
             lifetime: Duration::from_secs(seconds.min(LONGEST_LIFETIME_SECONDS)),

@@ -39,10 +39,7 @@ fn strip<'t>(text: &'t str, wanted: &str, steps: &mut usize) -> Option<&'t str> 
         };
         *steps = left;
         let all = rests.into_iter().flat_map(readings);
-        rests = all
-            .filter(|(read, _)| *read == character)
-            .map(|(_, rest)| rest)
-            .collect();
+        rests = all.filter(|(read, _)| *read == character).map(|(_, rest)| rest).collect();
         if rests.is_empty() {
             return None;
         }

@@ -68,12 +68,7 @@ impl Unsigned {
         }
         set(&mut headers, "webhook-id", id)?;
         set(&mut headers, "webhook-timestamp", &now.to_string())?;
-        Ok(Unsigned {
-            method,
-            url,
-            headers,
-            body,
-        })
+        Ok(Unsigned { method, url, headers, body })
     }
 }
 
@@ -111,9 +106,7 @@ impl<'a> Exchange<'a> {
     /// Starts a request, if its address is allowed.
     pub fn start(&self, method: Method, url: Url) -> Result<reqwest::RequestBuilder, String> {
         let request = self.sender.client(&url)?.request(method, url);
-        Ok(request
-            .timeout(self.sender.timeout())
-            .header("user-agent", AGENT))
+        Ok(request.timeout(self.sender.timeout()).header("user-agent", AGENT))
     }
 
     /// Sends the request, and sends it once more with a new access token if the first one is rejected.
@@ -134,12 +127,8 @@ impl<'a> Exchange<'a> {
         request: Request,
         auth: Option<&Auth>,
     ) -> Result<reqwest::Response, Failed> {
-        let Unsigned {
-            method,
-            url,
-            mut headers,
-            body,
-        } = Unsigned::new(&self.base, id, now, request)?;
+        let Unsigned { method, url, mut headers, body } =
+            Unsigned::new(&self.base, id, now, request)?;
         if let Some(secret) = self.sender.secret().map_err(unsent)? {
             let signature = sign(&secret, id, now, &body).map_err(unsent)?;
             set(&mut headers, "webhook-signature", &signature)?;
@@ -161,11 +150,7 @@ impl<'a> Exchange<'a> {
                 earlier => earlier.is_none(),
             };
             let request = self.start(method.clone(), url.clone()).map_err(unsent)?;
-            let sent = request
-                .headers(headers.clone())
-                .body(body.clone())
-                .send()
-                .await;
+            let sent = request.headers(headers.clone()).body(body.clone()).send().await;
             self.is_unanswered = sent.as_ref().is_err_and(|error| !error.is_connect());
             let response = sent.map_err(|e| unavailable(self.unreached(&self.origin, e)))?;
             match access_token {
@@ -188,20 +173,14 @@ impl<'a> Exchange<'a> {
         while let Some(inner) = cause.source() {
             cause = inner;
         }
-        let what = if error.is_connect() {
-            "cannot be reached"
-        } else {
-            "did not respond"
-        };
+        let what = if error.is_connect() { "cannot be reached" } else { "did not respond" };
         format!("{origin} {what}: {cause}")
     }
 }
 
 fn set(headers: &mut HeaderMap, name: &str, value: &str) -> Result<(), Failed> {
-    let parsed = (
-        HeaderName::from_bytes(name.as_bytes()),
-        HeaderValue::from_bytes(value.as_bytes()),
-    );
+    let parsed =
+        (HeaderName::from_bytes(name.as_bytes()), HeaderValue::from_bytes(value.as_bytes()));
     let (Ok(parsed_name), Ok(mut parsed_value)) = parsed else {
         return Err(unsent(format!(
             "the value for the header `{name}` contains a line break or another control character"

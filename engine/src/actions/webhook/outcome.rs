@@ -25,10 +25,7 @@ const BRIEFLY: Duration = Duration::from_secs(2);
 fn is_result_read(attempt: &Attempt) -> bool {
     let is_read = || {
         let name = attempt.action.awaited.as_ref()?;
-        let (view, execution) = (
-            attempt.shard.as_ref()?.view(),
-            attempt.snapshot()?.execution,
-        );
+        let (view, execution) = (attempt.shard.as_ref()?.view(), attempt.snapshot()?.execution);
         let space = view.workspace(&attempt.customer.workspace)?;
         let compiled = space.version(&execution.journey, execution.version)?;
         Some(compiled.results.contains(name))
@@ -76,11 +73,7 @@ pub(super) async fn interpret(
         None => {}
     }
 
-    let header = |name| {
-        headers
-            .get(name)
-            .map(|v| String::from_utf8_lossy(v.as_bytes()))
-    };
+    let header = |name| headers.get(name).map(|v| String::from_utf8_lossy(v.as_bytes()));
     let text = String::from_utf8_lossy(&bytes);
     let mut unreadable = incomplete.map(|_| "the response was not read in full".to_owned());
     let body = match Value::from_json(&bytes) {
@@ -146,10 +139,7 @@ pub(super) async fn interpret(
         // Every call will fail until the credentials are fixed.
         StatusCode::UNAUTHORIZED => unavailable(failed.error),
         // From an API, 410 means that one record is gone, so the endpoint stays enabled.
-        StatusCode::GONE => Failed {
-            seen: EndpointHealth::Declined,
-            ..failed
-        },
+        StatusCode::GONE => Failed { seen: EndpointHealth::Declined, ..failed },
         _ => failed,
     })
 }
@@ -165,10 +155,9 @@ async fn suppress(
     let (workspace, seen) = (&attempt.customer.workspace, EndpointHealth::Declined);
     match context.authority.suppress(workspace, entry).await {
         Ok(()) => permanent(format!("{error} (the recipient has opted out)"), seen),
-        Err(why) => Failed {
-            seen,
-            ..unsent(format!("{error} (cannot record the opt-out yet: {why})"))
-        },
+        Err(why) => {
+            Failed { seen, ..unsent(format!("{error} (cannot record the opt-out yet: {why})")) }
+        }
     }
 }
 

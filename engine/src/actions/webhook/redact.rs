@@ -21,8 +21,7 @@ impl Redactor {
             return;
         }
         self.0.push(secret.to_owned());
-        self.0
-            .sort_by(|a, b| b.len().cmp(&a.len()).then_with(|| a.cmp(b)));
+        self.0.sort_by(|a, b| b.len().cmp(&a.len()).then_with(|| a.cmp(b)));
         self.0.dedup();
     }
 
@@ -45,9 +44,7 @@ impl Redactor {
 
     fn mask(&self, text: &str, shortest: usize) -> String {
         let secrets = self.0.iter().filter(|secret| secret.len() >= shortest);
-        secrets.fold(text.to_owned(), |text, secret| {
-            escapes::replace(&text, secret, MASK)
-        })
+        secrets.fold(text.to_owned(), |text, secret| escapes::replace(&text, secret, MASK))
     }
 
     /// Masks every secret in a text, however short.
@@ -59,9 +56,7 @@ impl Redactor {
     pub fn quote(&self, text: &str) -> String {
         let masked = self.text(text);
         let start = masked.trim().chars().take(QUOTED);
-        start
-            .map(|c| if c.is_control() { ' ' } else { c })
-            .collect()
+        start.map(|c| if c.is_control() { ' ' } else { c }).collect()
     }
 
     /// Masks the secrets in a value's strings and keys.

@@ -68,17 +68,7 @@ impl<'a> Trial<'a> {
         let call = definition.call(&action)?;
         let request = call.request(&id, action.body.clone())?;
         let shown = show(&sender, &definition, &id, now, request.clone())?;
-        Ok(Trial {
-            context,
-            workspace,
-            endpoint,
-            definition,
-            action,
-            request,
-            shown,
-            id,
-            now,
-        })
+        Ok(Trial { context, workspace, endpoint, definition, action, request, shown, id, now })
     }
 
     /// The normalised addresses that the call may send a message to.
@@ -183,10 +173,7 @@ impl<'a> Trial<'a> {
             }
             false => self.judge(&call, &response, &who, redactor).await,
         };
-        Ok(v1::TryEndpointResponse {
-            response: Some(shown),
-            ..judged
-        })
+        Ok(v1::TryEndpointResponse { response: Some(shown), ..judged })
     }
 
     /// Reports what a journey would make of a response, and records any opt-out in it.
@@ -237,10 +224,7 @@ impl<'a> Trial<'a> {
             quoted if quoted.is_empty() || response.body == Value::Null => who.to_owned(),
             quoted => format!("{who}: {quoted}"),
         };
-        v1::TryEndpointResponse {
-            warnings,
-            ..self.ended(outcome, error)
-        }
+        v1::TryEndpointResponse { warnings, ..self.ended(outcome, error) }
     }
 }
 

@@ -10,10 +10,7 @@ fn signal(id: &str) -> Input {
         id: id.into(),
         source: "shop".into(),
         r#type: "shop.visited".into(),
-        identifiers: vec![v1::Identifier {
-            name: "id".into(),
-            value: "1".into(),
-        }],
+        identifiers: vec![v1::Identifier { name: "id".into(), value: "1".into() }],
         ..v1::Signal::default()
     };
     Input::signal("default", sent).expect("a valid signal").1
@@ -37,8 +34,7 @@ impl Shard {
             });
             arrivals.input(stay, input, is_alone);
             if arrivals.begin_sweep(KEEP) {
-                self.awake
-                    .retain(|hash, stay| !arrivals.sweep(*hash, *stay, KEEP));
+                self.awake.retain(|hash, stay| !arrivals.sweep(*hash, *stay, KEEP));
             }
         }
     }

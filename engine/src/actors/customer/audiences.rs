@@ -93,9 +93,7 @@ impl AwakeCustomer {
     /// Re-evaluates the audiences of a record that a merge or unlink step has created or changed.
     /// The `Adopt` step is not handled here, because it merges the memberships itself.
     pub(super) fn after_link_step(&self, draft: &mut Draft) {
-        let stored::cause::Cause::Link(stored::LinkStep {
-            step: Some(step), ..
-        }) = &draft.cause
+        let stored::cause::Cause::Link(stored::LinkStep { step: Some(step), .. }) = &draft.cause
         else {
             return;
         };
@@ -115,10 +113,8 @@ impl AwakeCustomer {
         let customer = Arc::make_mut(&mut draft.changes.customer);
         if is_blank {
             audiences.begin(customer);
-        } else if !matches!(
-            step,
-            link_step::Step::Unlink(_) | link_step::Step::Detach(_)
-        ) || !audiences.is_current(customer)
+        } else if !matches!(step, link_step::Step::Unlink(_) | link_step::Step::Detach(_))
+            || !audiences.is_current(customer)
         {
             return;
         }

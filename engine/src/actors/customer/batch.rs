@@ -66,10 +66,7 @@ fn refusal_in(draft: &Draft, execution: &Execution) -> Option<String> {
 }
 
 pub(super) fn with_marks(mut draft: Draft, batches: Vec<u64>) -> Draft {
-    draft.changes.add_activity(&Activity {
-        batches,
-        ..Activity::default()
-    });
+    draft.changes.add_activity(&Activity { batches, ..Activity::default() });
     draft
 }
 
@@ -281,10 +278,7 @@ impl AwakeCustomer {
         let cause = stored::cause::Cause::Command(stored::CommandCause {
             id: format!("batch/{}/{id}/result", batch.number),
             kind: kind.to_owned(),
-            by: Some(v1::By {
-                actor: batch.actor.clone(),
-                reason: batch.reason.clone(),
-            }),
+            by: Some(v1::By { actor: batch.actor.clone(), reason: batch.reason.clone() }),
             execution: id.to_string(),
             ..Default::default()
         });

@@ -60,11 +60,7 @@ pub(super) struct Draft {
 /// The cause of a housekeeping decision, which the owner makes without any input. A `passive`
 /// decision does not count as customer activity.
 pub(super) fn sweep(why: &str, passive: bool) -> Cause {
-    Cause::Sweep(stored::SweepCause {
-        why: why.to_owned(),
-        passive,
-        ..Default::default()
-    })
+    Cause::Sweep(stored::SweepCause { why: why.to_owned(), passive, ..Default::default() })
 }
 
 impl AwakeCustomer {
@@ -132,18 +128,12 @@ impl AwakeCustomer {
         self.name_origins(&mut changes);
         let (id, previous) = (self.session.next_id(), self.last());
         bugs::decided(id, previous);
-        let outcome = Outcome {
-            customer: changes.customer,
-            executions: changes.executions,
-        };
+        let outcome = Outcome { customer: changes.customer, executions: changes.executions };
         let is_signal = matches!(&draft.cause, Cause::Signal(sent) if !is_internal(&sent.r#type));
         // Keep broadcast enrolments out of the trace (the list of signals in the customer's
         // record): they are not customer activity, and every broadcast would lengthen it.
         let is_broadcast = matches!(&draft.cause, Cause::Signal(sent) if sent.r#type == ENROLLED)
-            && changes
-                .parts
-                .iter()
-                .any(|part| of_journey(&part.journey).is_some())
+            && changes.parts.iter().any(|part| of_journey(&part.journey).is_some())
             && self.context.has(Feature::CompactBroadcasts);
         // Keep a broadcast's `email.sent` out of the trace too if only audiences need it, because they read it from history.
         let is_broadcast = is_broadcast
@@ -220,11 +210,7 @@ impl AwakeCustomer {
         let audit =
             operation.and_then(|o| crate::audit::shard::row(o, &decision, &self.context.history));
         self.context.pending.wait(id, decision.id_hash, request);
-        let proposal = Proposal {
-            audit,
-            decision: Arc::new(decision),
-            bytes,
-        };
+        let proposal = Proposal { audit, decision: Arc::new(decision), bytes };
         if self.session.proposals.send(proposal).is_err() {
             self.context.pending.not_owner(&[id]);
         }
@@ -237,11 +223,7 @@ impl AwakeCustomer {
     /// Adds the original key and run number to each part whose execution arrived in a merge. The
     /// execution's ID derives from them, and must be computable from the decision alone.
     fn name_origins(&self, changes: &mut Changes) {
-        let Some(known) = self
-            .known
-            .as_ref()
-            .filter(|k| !k.linking.adopted.is_empty())
-        else {
+        let Some(known) = self.known.as_ref().filter(|k| !k.linking.adopted.is_empty()) else {
             return;
         };
         let executions = changes.executions.iter().chain(&known.executions);

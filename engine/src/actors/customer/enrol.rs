@@ -75,9 +75,7 @@ impl AwakeCustomer {
         customer: &Customer,
     ) -> Option<&'static str> {
         let broadcast = space.broadcasts.get(&enrol.broadcast);
-        let batch = broadcast
-            .filter(|broadcast| once::is_once_per_address(broadcast))?
-            .batch;
+        let batch = broadcast.filter(|broadcast| once::is_once_per_address(broadcast))?.batch;
         let address = once::address_hash(customer)?;
         let state = self.context.state.lock();
         let choices = state.batches.get(batch).map(|list| list.choices.clone());
@@ -103,10 +101,8 @@ impl AwakeCustomer {
             return Ok(());
         };
         let cause = messages::left_out(broadcast, &customer, why);
-        let draft = with_marks(
-            self.draft(cause, customer),
-            vec![listed.mark(BatchOutcome::Skipped)],
-        );
+        let draft =
+            with_marks(self.draft(cause, customer), vec![listed.mark(BatchOutcome::Skipped)]);
         self.propose_own(sent.clone(), draft)
     }
 
@@ -125,9 +121,7 @@ impl AwakeCustomer {
         let broadcast = space.broadcasts.get(&enrol.broadcast);
         let due = broadcast.map(|broadcast| schedule(broadcast).due(&record.customer));
         let signal = members::entry_signal(batch.number, &enrol.audience, &self.me.key, due);
-        let sent = Input::signal(&self.me.workspace, signal)
-            .ok()
-            .map(|(_, input)| Arc::new(input));
+        let sent = Input::signal(&self.me.workspace, signal).ok().map(|(_, input)| Arc::new(input));
         let (Some(sent), Some(Input::Signal { signal, .. })) = (&sent, sent.as_deref()) else {
             return Err(Reply::internal("the signal of an enrolment is not valid"));
         };
@@ -148,15 +142,10 @@ impl AwakeCustomer {
         let excluded = exclusion(space, enrol, &record.customer, self.now())
             .or_else(|| self.address_exclusion(space, enrol, &record.customer))
             .or_else(|| {
-                subject(entry)
-                    .outcome(&record.customer)
-                    .map(|_| "left out in an earlier attempt")
+                subject(entry).outcome(&record.customer).map(|_| "left out in an earlier attempt")
             });
-        let enrolment = Enrolment {
-            audience: &enrol.audience,
-            journey: &enrol.journey,
-            again: enrol.again,
-        };
+        let enrolment =
+            Enrolment { audience: &enrol.audience, journey: &enrol.journey, again: enrol.again };
         let input = turn::Input::Enrol(enrolment, signal);
         let response = match excluded {
             Some(why) => Answer::Skipped(why.to_owned()).into(),

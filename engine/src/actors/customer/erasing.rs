@@ -37,11 +37,8 @@ fn reduce_to_opt_out(input: &mut Arc<Input>) {
         consent::UNSUBSCRIBED_SIGNAL.clone_into(&mut signal.kind);
         signal.data.clear();
         signal.attributes.clear();
-        **sent = v1::Signal {
-            history: sent.history,
-            exact_time: sent.exact_time,
-            ..signal_to(signal)
-        };
+        **sent =
+            v1::Signal { history: sent.history, exact_time: sent.exact_time, ..signal_to(signal) };
     }
 }
 
@@ -69,12 +66,7 @@ impl AwakeCustomer {
         input: &mut Arc<Input>,
     ) -> Result<Option<Reply>, ReadError> {
         let (signal, sent, routing) = match &**input {
-            Input::Signal {
-                signal,
-                sent,
-                routing,
-                ..
-            } => (signal, sent, routing),
+            Input::Signal { signal, sent, routing, .. } => (signal, sent, routing),
             Input::Evict if self.is_vacant => return Ok(Some(Reply::Receipt(Default::default()))),
             Input::Link(step) if self.is_vacant && matches!(**step, Step::Conflicts(_)) => {
                 return Ok(Some(Reply::Link(Answer::Yes)));
@@ -122,8 +114,7 @@ impl AwakeCustomer {
     fn is_aftermath(&self, signal: &Signal) -> bool {
         let is_awaited = || {
             let view = self.context.view();
-            view.workspace(&self.me.workspace)
-                .is_some_and(|space| space.names(&signal.kind))
+            view.workspace(&self.me.workspace).is_some_and(|space| space.names(&signal.kind))
         };
         late::is_delivery_report(&signal.kind) || (late::only_opts_out(signal) && !is_awaited())
     }

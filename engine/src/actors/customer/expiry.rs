@@ -29,15 +29,8 @@ impl AwakeCustomer {
         // Update the audiences while the history still exists. Their signal counts stay in the
         // record, so the expiry changes no membership.
         let customer = self.caught_up(true).await?.customer;
-        let stays = self
-            .returning
-            .replace(pack(&vec![plan.record]).into())
-            .is_none();
-        let cause = Cause::Leave(LeaveCause {
-            by_age: true,
-            stays,
-            ..LeaveCause::default()
-        });
+        let stays = self.returning.replace(pack(&vec![plan.record]).into()).is_none();
+        let cause = Cause::Leave(LeaveCause { by_age: true, stays, ..LeaveCause::default() });
         Ok(Response::Decision(self.draft(cause, customer)))
     }
 }

@@ -57,9 +57,7 @@ impl AwakeCustomer {
     pub(super) fn backdate_merged_consent(&self, customer: &mut Customer) {
         if self.future_consent(customer).is_some() {
             let dated = consent::given_between(UNKNOWN_TIME, self.context.env.clock.now());
-            customer
-                .attributes
-                .insert(RESUBSCRIBED_AT.to_owned(), dated);
+            customer.attributes.insert(RESUBSCRIBED_AT.to_owned(), dated);
         }
     }
 
@@ -79,10 +77,9 @@ impl AwakeCustomer {
             match decision.cause {
                 _ if decision.at <= now => (earliest, opt_out) = (decision.at, None),
                 // After a merge, the consent may come from the other record and predate all of this record's decisions.
-                Cause::Link(stored::LinkStep {
-                    step: Some(Step::Adopt(_)),
-                    ..
-                }) => earliest = UNKNOWN_TIME,
+                Cause::Link(stored::LinkStep { step: Some(Step::Adopt(_)), .. }) => {
+                    earliest = UNKNOWN_TIME
+                }
                 Cause::Signal(sent)
                     if sent.r#type == consent::SUBSCRIBED_SIGNAL
                         && !opts_out(&decision.workspace, &sent) =>
@@ -102,9 +99,7 @@ impl AwakeCustomer {
             && consent::unsubscribed_at(&known.customer).is_none()
         {
             let value = Value::Bool(true);
-            change
-                .attributes
-                .insert(UNSUBSCRIBED.to_owned(), Attribute { value, occurred });
+            change.attributes.insert(UNSUBSCRIBED.to_owned(), Attribute { value, occurred });
         }
         Ok(change)
     }

@@ -136,10 +136,7 @@ impl AwakeCustomer {
         step: link_step::Step,
         command_id: &str,
     ) -> Result<Response, Unreadable> {
-        let step = stored::LinkStep {
-            command_id: command_id.to_owned(),
-            step: Some(step),
-        };
+        let step = stored::LinkStep { command_id: command_id.to_owned(), step: Some(step) };
         record::apply(&mut record, &step, &mut Tally::default())?;
         let mut draft = self.draft(stored::cause::Cause::Link(step), record.customer.clone());
         draft.record = Some(Box::new(record));
@@ -167,12 +164,8 @@ impl AwakeCustomer {
         }
         let mut freeze = freeze.clone();
         // A replica of an earlier release would drop these fields, and so differ from the others.
-        freeze
-            .target
-            .take_if(|_| !self.context.has(Feature::CurrentAddress));
-        freeze
-            .occurred
-            .take_if(|_| !self.context.has(Feature::Audiences));
+        freeze.target.take_if(|_| !self.context.has(Feature::CurrentAddress));
+        freeze.occurred.take_if(|_| !self.context.has(Feature::Audiences));
         let step = link_step::Step::Freeze(freeze);
         self.take(record, step, "")
     }
@@ -265,13 +258,8 @@ impl AwakeCustomer {
             target: target.as_ref(),
             positions: &positions,
         };
-        let mut adopted = adoption::adopt(
-            catalog,
-            &mut customer,
-            &theirs.customer,
-            &theirs.executions,
-            &merge,
-        );
+        let mut adopted =
+            adoption::adopt(catalog, &mut customer, &theirs.customer, &theirs.executions, &merge);
         self.backdate_merged_consent(&mut customer);
         let is_quiet = merge.is_quiet(freeze.occurred.map(Time));
         (catalog.audiences).merge(&mut customer, &theirs.customer, is_quiet, at);
@@ -302,32 +290,18 @@ impl AwakeCustomer {
         }
         let step = stored::Adopt {
             link: Some(stored_link),
-            packed: packed_to(
-                Arc::new(customer),
-                std::mem::take(&mut adopted.executions),
-                at,
-            ),
+            packed: packed_to(Arc::new(customer), std::mem::take(&mut adopted.executions), at),
             left_out: std::mem::take(&mut adopted.left_out),
             sent: offer.sent.clone(),
             in_flight: offer.in_flight.clone(),
         };
         let mut bytes = step.encoded_len() + self.returning.as_ref().map_or(0, |r| r.len());
         let mut response = self.take(record, link_step::Step::Adopt(step), "")?;
-        if let Response::Decision(Draft {
-            changes,
-            record: Some(after),
-            ..
-        }) = &mut response
-        {
+        if let Response::Decision(Draft { changes, record: Some(after), .. }) = &mut response {
             changes.moment = merge.moment();
             let executions: Vec<_> = after.decidable().cloned().collect();
-            let changed = adoption::settle(
-                catalog,
-                &after.customer,
-                &executions,
-                &adopted,
-                changes.moment,
-            );
+            let changed =
+                adoption::settle(catalog, &after.customer, &executions, &adopted, changes.moment);
             for (execution, events) in changed {
                 let stored = events.iter().map(crate::convert::event::event_to_stored);
                 bytes += stored.map(|event| event.encoded_len()).sum::<usize>();

@@ -17,10 +17,7 @@ use std::time::Duration;
 
 /// The reply when the migration may succeed later.
 const fn try_again(cause: &'static str) -> Reply {
-    Reply::Overloaded {
-        cause,
-        retry_after: Duration::from_millis(200),
-    }
+    Reply::Overloaded { cause, retry_after: Duration::from_millis(200) }
 }
 
 /// The migration that an input asks for, if any.
@@ -64,8 +61,7 @@ impl AwakeCustomer {
         customer: &Customer,
         execution: &Execution,
     ) -> Result<Filled, Reply> {
-        self.fill_from_merged(&mut backfill, customer, execution)
-            .await?;
+        self.fill_from_merged(&mut backfill, customer, execution).await?;
         self.await_decision(self.last()).await;
         let (record, id) = (self.record(), execution.id(&self.me.workspace));
         let read = self.read(move |shard, hash| {

@@ -43,18 +43,13 @@ impl AwakeCustomer {
             let run = if pending.is_some() { key.run } else { 0 };
             DecisionPart::bare(key.journey, key.instance, run, BareFate::Refused(reason))
         };
-        let quarantined = self
-            .known
-            .as_ref()
-            .and_then(|k| k.quarantine(&key.journey, instance, key.run));
+        let quarantined =
+            self.known.as_ref().and_then(|k| k.quarantine(&key.journey, instance, key.run));
         if let Some(q) = quarantined {
             let reason = format!("quarantined at log index {}: {}", q.index, q.why);
             return Ok((refused(key, reason), None));
         }
-        let version = start
-            .as_ref()
-            .map(|s| s.version)
-            .or(pending.as_ref().map(|e| e.version));
+        let version = start.as_ref().map(|s| s.version).or(pending.as_ref().map(|e| e.version));
         let Some(version) = version else {
             return Ok((refused(key, "it is not in memory".into()), None));
         };
@@ -74,11 +69,7 @@ impl AwakeCustomer {
         let allowance = allowance.filter(|_| !context.moment.history);
         let reservation = allowance
             .filter(|allowance| allowance.quotas.moves_per_day > 0 && !context.touched)
-            .filter(|_| {
-                pending
-                    .as_ref()
-                    .is_some_and(|e| quota::can_wait(context.input, e))
-            })
+            .filter(|_| pending.as_ref().is_some_and(|e| quota::can_wait(context.input, e)))
             .map(|allowance| allowance.reserve_move(context.moment.at));
         let gate = match journey.state {
             JourneyState::Dropped => Gate::Dropped,
@@ -86,10 +77,7 @@ impl AwakeCustomer {
             _ if matches!(reservation, Some(None)) => Gate::Held,
             JourneyState::Active | JourneyState::Draining => Gate::Open,
         };
-        let moment = Moment {
-            gate,
-            ..context.moment
-        };
+        let moment = Moment { gate, ..context.moment };
         let awake = self.executions.iter().position(|(other, _)| *other == key);
         if let (Input::Signal { signal, .. }, Some(state), None, false) =
             (&**context.input, &pending, &start, context.touched)

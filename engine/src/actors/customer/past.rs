@@ -18,10 +18,9 @@ use std::time::Duration;
 /// The reply to an input whose history could not be read. A failure on another shard can be retried.
 pub(super) fn unread(error: ReadError) -> Reply {
     match error {
-        ReadError::Elsewhere => Reply::Overloaded {
-            cause: "history",
-            retry_after: Duration::from_millis(200),
-        },
+        ReadError::Elsewhere => {
+            Reply::Overloaded { cause: "history", retry_after: Duration::from_millis(200) }
+        }
         error => Reply::internal(error),
     }
 }
@@ -68,10 +67,7 @@ impl AwakeCustomer {
         ours: &mut CustomerState,
         offer: &mut stored::Offer,
     ) -> Result<(), Reply> {
-        let into = offer
-            .freeze
-            .as_ref()
-            .and_then(|freeze| freeze.into.as_ref());
+        let into = offer.freeze.as_ref().and_then(|freeze| freeze.into.as_ref());
         // Read no history for an offer that will be refused. Two records offered to each other
         // would otherwise deadlock, each waiting for the other's signals.
         if into.is_none_or(|into| into.revision != ours.linking.revision)
@@ -98,21 +94,13 @@ impl AwakeCustomer {
         if !watchers.is_current(&before.activity) {
             let mut reading = Reading::for_activity(context, watchers, &before);
             reading.include(before.key.clone());
-            reading
-                .read_others(context, &self.me.workspace)
-                .await
-                .map_err(unread)?;
-            Arc::make_mut(&mut theirs.customer)
-                .activity
-                .merge(&reading.collector.activity);
+            reading.read_others(context, &self.me.workspace).await.map_err(unread)?;
+            Arc::make_mut(&mut theirs.customer).activity.merge(&reading.collector.activity);
         }
         if !audiences.is_empty() && !audiences.is_current(&before) {
             let mut reading = Reading::for_audiences(context, audiences, &theirs);
             reading.include(before.key.clone());
-            reading
-                .read_others(context, &self.me.workspace)
-                .await
-                .map_err(unread)?;
+            reading.read_others(context, &self.me.workspace).await.map_err(unread)?;
             let fill = reading.into_fill(context, &theirs);
             audiences.catch_up(Arc::make_mut(&mut theirs.customer), fill, self.now());
         }
@@ -125,10 +113,7 @@ impl AwakeCustomer {
     /// Feeds `fill` the signals of `record` and of every record that was merged into it.
     pub(super) async fn refill(&self, fill: Fill, record: &CustomerState) -> Result<Fill, Reply> {
         let reading = Reading::for_fill(&self.context, fill, record);
-        Ok(self
-            .read_all(reading, record)
-            .await?
-            .into_fill(&self.context, record))
+        Ok(self.read_all(reading, record).await?.into_fill(&self.context, record))
     }
 
     pub(super) async fn read_all<C: Collector + Send + 'static>(
@@ -150,8 +135,7 @@ impl AwakeCustomer {
             return Ok(reading);
         }
         let record = record.clone();
-        self.read(move |shard, hash| reading.read_own(shard, hash, &record).map(|()| reading))
-            .await
+        self.read(move |shard, hash| reading.read_own(shard, hash, &record).map(|()| reading)).await
     }
 
     /// The pending record, with `trace` and `first_index` copied from the committed one. Those

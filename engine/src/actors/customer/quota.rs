@@ -66,10 +66,8 @@ impl AwakeCustomer {
             return Ok(());
         }
         let backlog = |journey: &str, instance: &Option<String>, run: u32| {
-            let is_held = matches!(
-                workspace.state(journey),
-                JourneyState::Held | JourneyState::Dropped
-            );
+            let is_held =
+                matches!(workspace.state(journey), JourneyState::Held | JourneyState::Dropped);
             let execution = known.execution(journey, instance.as_deref(), run);
             execution.filter(|execution| owes_release(execution) && !is_held)
         };
@@ -84,33 +82,23 @@ impl AwakeCustomer {
             self.backlogged = None;
         }
         for part in turn.planned() {
-            let PlanPart::Existing {
-                journey,
-                instance,
-                run,
-                version,
-            } = part
-            else {
+            let PlanPart::Existing { journey, instance, run, version } = part else {
                 continue;
             };
             let Some(execution) = backlog(journey, instance, *run) else {
                 continue;
             };
             let may_enter_again =
-                workspace
-                    .entering(journey, &customer.key)
-                    .is_some_and(|(_, live)| {
-                        matches!(live.reentry, Reentry::AfterExit { .. })
-                            && live.entry.iter().any(|rule| rule.on.contains(&signal.kind))
-                    });
+                workspace.entering(journey, &customer.key).is_some_and(|(_, live)| {
+                    matches!(live.reentry, Reentry::AfterExit { .. })
+                        && live.entry.iter().any(|rule| rule.on.contains(&signal.kind))
+                });
             // If the queued inputs will end the execution, this signal should start the next run.
             // It cannot be queued, because the queue is discarded when the execution ends.
             let starts_next_run = may_enter_again
-                && workspace
-                    .version(journey, *version)
-                    .is_some_and(|compiled| {
-                        after_backlog(&compiled, execution, customer, at).is_ended()
-                    });
+                && workspace.version(journey, *version).is_some_and(|compiled| {
+                    after_backlog(&compiled, execution, customer, at).is_ended()
+                });
             if starts_next_run || !execution.has_room_for(signal) {
                 self.backlogged = Some(ExecutionKey::of(execution));
                 return Err(try_later(allowance, journey, at));

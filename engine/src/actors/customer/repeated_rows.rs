@@ -42,9 +42,7 @@ impl AwakeCustomer {
         row: &v1::Signal,
         content: u64,
     ) -> Result<Option<v1::Receipt>, Reply> {
-        let own = self
-            .old_receipt(id_hash(self.me.hash, &row.source, &row.id), content)
-            .await?;
+        let own = self.old_receipt(id_hash(self.me.hash, &row.source, &row.id), content).await?;
         let merged = self.living().filter(|known| {
             own.is_none()
                 && known.customer.may_have_merged(&row.r#type)
@@ -59,11 +57,7 @@ impl AwakeCustomer {
                 continue;
             }
             let (source, id) = (row.source.clone(), row.id.clone());
-            let step = Step::FirstCopy(stored::FirstCopyRequest {
-                source,
-                id,
-                content,
-            });
+            let step = Step::FirstCopy(stored::FirstCopyRequest { source, id, content });
             let answer = past::ask(&self.context, &self.me.workspace, &link.identifier, step).await;
             match answer.map_err(unread)? {
                 Answer::FirstCopy(Some(receipt)) => return Ok(Some(*receipt)),

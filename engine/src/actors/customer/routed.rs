@@ -16,9 +16,7 @@ impl AwakeCustomer {
     /// The reply that sends an input back to the router, or `None` if this record can decide it.
     pub(super) fn diversion(&self, input: &Input) -> Option<Reply> {
         match input {
-            Input::Signal {
-                signal, routing, ..
-            } => self.divert_signal(signal, routing.as_deref()),
+            Input::Signal { signal, routing, .. } => self.divert_signal(signal, routing.as_deref()),
             Input::Audiences => None,
             _ => input.for_turn().and(self.elsewhere()).map(Reply::Link),
         }
@@ -86,10 +84,7 @@ impl AwakeCustomer {
 
     /// The offer that arrives with a signal, if its router has [claimed](crate::linking::claim) an identifier.
     pub(super) fn offer_with(&self, input: &Input) -> Option<Arc<Input>> {
-        let Input::Signal {
-            signal, routing, ..
-        } = input
-        else {
+        let Input::Signal { signal, routing, .. } = input else {
             return None;
         };
         let claim = routing.as_ref()?.claim.as_ref()?;

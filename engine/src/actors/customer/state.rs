@@ -204,11 +204,7 @@ impl AwakeCustomer {
             false => 0,
         };
         self.returning = remainder;
-        let cause = Cause::Leave(stored::LeaveCause {
-            expires,
-            active_at,
-            ..Default::default()
-        });
+        let cause = Cause::Leave(stored::LeaveCause { expires, active_at, ..Default::default() });
         Ok(Response::Decision(self.draft(cause, record.customer)))
     }
 }

@@ -102,9 +102,7 @@ impl AwakeCustomer {
             }
         };
         let Outcome::Changed(mut changes) = outcome else {
-            return self
-                .reply_to(sent, outcome, workspace, moment.at)
-                .map(Response::Reply);
+            return self.reply_to(sent, outcome, workspace, moment.at).map(Response::Reply);
         };
         if let Input::Signal { signal, sent, .. } = &**sent
             && changes.parts.is_empty()
@@ -172,10 +170,7 @@ impl AwakeCustomer {
         input: &Arc<Input>,
         workspace: &WorkspaceView,
     ) -> Result<(), Reply> {
-        let moment = Moment {
-            level: self.context.level(),
-            ..turn.changes.moment
-        };
+        let moment = Moment { level: self.context.level(), ..turn.changes.moment };
         let mut search = InOrder::default();
         while let Some(asked) = turn.next_question() {
             let (key, all) = (asked.execution, self.unsettled());
@@ -272,12 +267,7 @@ impl AwakeCustomer {
                 content: input.content(),
                 left: ended.map(execution_to).map(Box::new),
             }),
-            Input::Timer {
-                visit,
-                place,
-                round,
-                ..
-            } => {
+            Input::Timer { visit, place, round, .. } => {
                 let timer = Some(v1::event::TimerRef {
                     visit: *visit,
                     place: place.clone(),
@@ -285,9 +275,7 @@ impl AwakeCustomer {
                 });
                 Cause::Timer(stored::TimerCause { execution, timer })
             }
-            &Input::ActionResult {
-                action, attempt, ..
-            } => Cause::Action(stored::ActionCause {
+            &Input::ActionResult { action, attempt, .. } => Cause::Action(stored::ActionCause {
                 execution,
                 action,
                 attempt,
@@ -313,7 +301,5 @@ pub(super) fn turn_input(sent: &Input) -> Result<turn::Input<'_>, Reply> {
 fn check_readable(workspace: &WorkspaceView, kind: &str, is_matched: bool) -> Result<(), Reply> {
     let journey = workspace.unreadable_for(kind, is_matched);
     let why = journey.map(|journey| journey.unreadable_message());
-    why.map_or(Ok(()), |why| {
-        Err(Reply::unavailable("unreadable_journey", why, 1_000))
-    })
+    why.map_or(Ok(()), |why| Err(Reply::unavailable("unreadable_journey", why, 1_000)))
 }

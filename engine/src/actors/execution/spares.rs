@@ -14,10 +14,7 @@ pub struct ExecutionActors {
 impl ExecutionActors {
     /// Creates an empty pool whose actors will be children of `supervisor`.
     pub fn new(supervisor: ActorCell) -> ExecutionActors {
-        ExecutionActors {
-            supervisor,
-            spares: Mutex::default(),
-        }
+        ExecutionActors { supervisor, spares: Mutex::default() }
     }
 
     /// An actor that has no execution, so its first message must set [`Decide::wakes_with`]. `None` if the leadership is

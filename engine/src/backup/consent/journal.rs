@@ -13,11 +13,7 @@ pub struct Journal<T, const LIMIT: usize> {
 impl<T: Clone, const LIMIT: usize> Journal<T, LIMIT> {
     /// Creates an empty journal for a replica whose state was loaded at log index `start`.
     pub(crate) fn starting_after(start: u64) -> Self {
-        Journal {
-            start,
-            weight: 0,
-            changes: VecDeque::new(),
-        }
+        Journal { start, weight: 0, changes: VecDeque::new() }
     }
 
     pub(crate) fn push(&mut self, index: u64, weight: usize, change: T) {

@@ -65,9 +65,7 @@ impl Consent {
             return self;
         }
         std::cmp::max_by_key(self, other, |c| {
-            let consent = c
-                .resubscribed_at
-                .map(|at| if clock::is_future(at) { 0 } else { at });
+            let consent = c.resubscribed_at.map(|at| if clock::is_future(at) { 0 } else { at });
             let stated_at = c.unsubscribed_at.max(consent);
             (stated_at, c.as_of, c.unsubscribed_at)
         })
@@ -90,10 +88,7 @@ pub fn apply(
     logs: &Logs,
     erasures: &[Erasure],
 ) -> Result<(), String> {
-    let mut restore = Restore {
-        shards,
-        steps: FIRST_STEP,
-    };
+    let mut restore = Restore { shards, steps: FIRST_STEP };
     let whole = erasures.iter().filter(|e| e.pseudonym.is_empty());
     let deleted = whole.map(|e| (e.workspace.as_str(), e.at)).collect();
     let mut latest = restore.latest(&logs.own, &deleted)?;
@@ -130,14 +125,8 @@ fn change_of(
     latest: &Latest,
 ) -> Option<CustomerChange> {
     let owned = record.customer.owned();
-    let ids = owned
-        .map(|key| RecordId::of(&record.workspace, key))
-        .chain([id]);
-    let each = ids.map(|id| {
-        latest
-            .get(&id)
-            .map_or(before, |logged| before.latest(*logged))
-    });
+    let ids = owned.map(|key| RecordId::of(&record.workspace, key)).chain([id]);
+    let each = ids.map(|id| latest.get(&id).map_or(before, |logged| before.latest(*logged)));
     let each: Vec<Consent> = each.collect();
     let opt_out = each.iter().filter_map(|c| c.unsubscribed_at).max();
     let consent = each.iter().map(|c| c.resubscribed_at).min()?;
@@ -153,15 +142,9 @@ fn change_of(
     let mut change = CustomerChange::default();
     let mut set = |name: &str, value, at| {
         let occurred = Time(at);
-        change
-            .attributes
-            .insert(name.to_owned(), Attribute { value, occurred });
+        change.attributes.insert(name.to_owned(), Attribute { value, occurred });
     };
-    set(
-        UNSUBSCRIBED,
-        Value::Bool(opt_out.is_some()),
-        opt_out.or(consent)?,
-    );
+    set(UNSUBSCRIBED, Value::Bool(opt_out.is_some()), opt_out.or(consent)?);
     if let Some(at) = consent.filter(|_| consent != before.resubscribed_at) {
         // Correct consent that a wrong clock dated in the future. The shard's owner would do so only if the restored shard's
         // own time were in the future too.
@@ -187,9 +170,8 @@ impl Restore<'_> {
     /// Each identifier's latest consent in one cluster's log, apart from what has been erased since.
     fn latest(&self, log: &[ConsentSpan], deleted: &HashMap<&str, i64>) -> Result<Latest, String> {
         let mut latest = Latest::new();
-        let entries = log
-            .iter()
-            .flat_map(|span| span.customers.iter().map(move |entry| (span, entry)));
+        let entries =
+            log.iter().flat_map(|span| span.customers.iter().map(move |entry| (span, entry)));
         for (span, entry) in entries {
             let (hash, check) = (entry.hash, entry.check);
             let id = RecordId { hash, check };

@@ -163,11 +163,7 @@ fn entries_of(list: &Suppressions, workspace: &str, hash: u128) -> Vec<Suppressi
 fn change(list: &mut Suppressions, space: &str, remove: Vec<Suppression>, add: Vec<Suppression>) {
     if !remove.is_empty() || !add.is_empty() {
         let workspace = space.to_owned();
-        list.change(SuppressionChange {
-            workspace,
-            add,
-            remove,
-        });
+        list.change(SuppressionChange { workspace, add, remove });
     }
 }
 
@@ -179,10 +175,7 @@ pub fn apply(list: &mut Suppressions, position: u64, logs: &Logs, erasures: &[Er
     let workspaces: Vec<String> = list.workspaces().map(str::to_owned).collect();
     let removals = Removals::of(&logs.own);
     let added = additions(logs, &removals, position, erasures);
-    let in_backup = |at| Stamp {
-        index: position,
-        at,
-    };
+    let in_backup = |at| Stamp { index: position, at };
     let is_gone = |workspace: &str, entry: &Suppression| {
         let key = (
             workspace,
@@ -210,27 +203,18 @@ pub fn apply(list: &mut Suppressions, position: u64, logs: &Logs, erasures: &[Er
         if known.is_empty() && !is_choice(reason) {
             unnamed.0.insert(hash);
         }
-        let entry = match known
-            .iter()
-            .find(|entry| entry.reason == reason && entry.topic == topic)
+        let entry = match known.iter().find(|entry| entry.reason == reason && entry.topic == topic)
         {
             Some(entry) if entry.at >= at => continue,
             Some(entry) => entry.clone(),
             None => Suppression {
-                address: known
-                    .first()
-                    .map_or_else(|| hashed_form(hash), |e| e.address.clone()),
+                address: known.first().map_or_else(|| hashed_form(hash), |e| e.address.clone()),
                 reason,
                 topic: topic.to_owned(),
                 ..Suppression::default()
             },
         };
-        change(
-            list,
-            workspace,
-            Vec::new(),
-            vec![Suppression { at, ..entry }],
-        );
+        change(list, workspace, Vec::new(), vec![Suppression { at, ..entry }]);
     }
     for erasure in erasures {
         let addresses = erasure.addresses.iter().map(String::as_str).collect();
@@ -271,9 +255,7 @@ impl Unnamed {
                     {
                         let hashed = entries_of(list, workspace, hash);
                         let mut named = hashed.clone();
-                        named
-                            .iter_mut()
-                            .for_each(|e| e.address.clone_from(&address));
+                        named.iter_mut().for_each(|e| e.address.clone_from(&address));
                         change(list, workspace, hashed, named);
                     }
                 }
@@ -293,12 +275,7 @@ mod tests {
     const POSITION: u64 = 10;
 
     fn entry(address: &str) -> Suppression {
-        Suppression {
-            address: address.to_owned(),
-            reason: 1,
-            at: 1,
-            ..Default::default()
-        }
+        Suppression { address: address.to_owned(), reason: 1, at: 1, ..Default::default() }
     }
 
     fn list_of(entries: Vec<Suppression>) -> Suppressions {
@@ -320,22 +297,11 @@ mod tests {
                 remove: ann('-'),
             }));
             let mut journal = ListJournal::starting_after(0);
-            note(
-                &mut journal,
-                index,
-                &CatalogChange {
-                    at,
-                    change,
-                    ..Default::default()
-                },
-            );
+            note(&mut journal, index, &CatalogChange { at, change, ..Default::default() });
             journal.after(0).unwrap()
         };
         let list = steps.iter().flat_map(changes).collect();
-        vec![ConsentSpan {
-            list,
-            ..Default::default()
-        }]
+        vec![ConsentSpan { list, ..Default::default() }]
     }
 
     #[test]
@@ -357,11 +323,7 @@ mod tests {
         ];
         for (in_backup, own, related, expected) in rows {
             let mut list = list_of(Vec::from_iter(in_backup.then(|| entry("ann@x"))));
-            let logs = Logs {
-                backup_at: 20,
-                own: log(own),
-                related: vec![log(related)],
-            };
+            let logs = Logs { backup_at: 20, own: log(own), related: vec![log(related)] };
             apply(&mut list, POSITION, &logs, &[]);
             let listed = list.of("shop", "ann@x").count();
             assert_eq!(listed, usize::from(expected), "{own:?} {related:?}");
@@ -384,12 +346,7 @@ mod tests {
                 ..Default::default()
             }
         });
-        apply(
-            &mut list,
-            POSITION,
-            &Logs::default(),
-            &Vec::from_iter(erasures),
-        );
+        apply(&mut list, POSITION, &Logs::default(), &Vec::from_iter(erasures));
         let all = list.starting_at("shop", Default::default());
         assert_eq!(all.filter(|e| is_hashed(&e.address)).count(), count);
         assert_eq!(list.count("shop"), count * 4);

@@ -42,9 +42,7 @@ fn has_consent(record: &CustomerState) -> bool {
 /// Whether a decision that has just been applied may have changed the consent of an identifier.
 pub(crate) fn is_change(state: &ShardState, decision: &Decision) -> bool {
     let spreads_opt_out = || match state.here(decision.hash) {
-        Ok(Some(bucket)) => bucket
-            .iter()
-            .any(|r| consent::unsubscribed_at(&r.customer).is_some()),
+        Ok(Some(bucket)) => bucket.iter().any(|r| consent::unsubscribed_at(&r.customer).is_some()),
         Ok(None) | Err(_) => true,
     };
     sets_consent(decision) || (is_merge(decision) && spreads_opt_out())
@@ -134,10 +132,7 @@ impl Changes {
                     self.given = Some((given.occurred, decision.at));
                 }
             }
-            Cause::Link(stored::LinkStep {
-                step: Some(Step::Adopt(adopt)),
-                ..
-            }) => {
+            Cause::Link(stored::LinkStep { step: Some(Step::Adopt(adopt)), .. }) => {
                 let key = adopt.link.clone().and_then(|link| link.identifier);
                 self.merged_since.extend(key.map(identifier_from));
             }
@@ -156,9 +151,7 @@ impl Changes {
         }
         let opt_out = consent::unsubscribed_at(&record.customer).filter(|_| self.any);
         for identifier in record.customer.owned() {
-            let given = self
-                .given
-                .filter(|_| !self.merged_since.contains(identifier));
+            let given = self.given.filter(|_| !self.merged_since.contains(identifier));
             let as_of = match (opt_out, given) {
                 (Some(_), _) => record.last_at,
                 (None, Some((_, decided_at))) => decided_at,

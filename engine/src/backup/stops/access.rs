@@ -44,10 +44,11 @@ pub(super) fn snapshot(state: &AccessState) -> Access {
 
 /// The login policy, and the names of the login providers.
 pub(super) fn logins(state: &AccessState) -> LoginSettings {
-    let providers = state.logins.providers.iter().map(|provider| LoginProvider {
-        name: provider.name.clone(),
-        ..Default::default()
-    });
+    let providers = state
+        .logins
+        .providers
+        .iter()
+        .map(|provider| LoginProvider { name: provider.name.clone(), ..Default::default() });
     LoginSettings {
         providers: providers.collect(),
         policy: Some(state.login_policy()),
@@ -97,20 +98,11 @@ pub(super) fn restrict(catalog: &mut Catalog, later: Access, info: &mut RestoreI
     let narrowed = state.custom_profiles().filter_map(|profile| {
         let before = Permissions::from_names(&profile.permissions);
         let kept = before & later.profile(&profile.workspace, &profile.name)?;
-        (kept != before).then(|| Profile {
-            permissions: kept.names(),
-            ..Profile::clone(profile)
-        })
+        (kept != before).then(|| Profile { permissions: kept.names(), ..Profile::clone(profile) })
     });
     let put_profiles: Vec<Profile> = narrowed.collect();
     let profiles = put_profiles.len();
-    state.apply(
-        state.position,
-        AccessChange {
-            put_profiles,
-            ..Default::default()
-        },
-    );
+    state.apply(state.position, AccessChange { put_profiles, ..Default::default() });
 
     let mut change = AccessChange {
         deleted_at: Some(info.consent_until),
@@ -129,44 +121,27 @@ pub(super) fn restrict(catalog: &mut Catalog, later: Access, info: &mut RestoreI
         match later.credential(&token.id).map(|later| later.expires_at) {
             None => change.delete_credentials.push(token.id.clone()),
             Some(Some(at)) if token.expires_at.is_none_or(|before| at < before) => {
-                change.put_credentials.push(Credential {
-                    expires_at: Some(at),
-                    ..token.clone()
-                });
+                change.put_credentials.push(Credential { expires_at: Some(at), ..token.clone() });
             }
             Some(_) => {}
         }
     }
     let counted = |(what, count): (&str, usize)| (count > 0).then(|| format!("{what}: {count}"));
     let carried = [
-        (
-            "removed people and service accounts",
-            change.delete_principals.len(),
-        ),
-        (
-            "people and service accounts with less access",
-            change.put_principals.len(),
-        ),
+        ("removed people and service accounts", change.delete_principals.len()),
+        ("people and service accounts with less access", change.put_principals.len()),
         ("profiles with fewer permissions", profiles),
         ("revoked tokens", change.delete_credentials.len()),
-        (
-            "rotated tokens, which expire as planned",
-            change.put_credentials.len(),
-        ),
+        ("rotated tokens, which expire as planned", change.put_credentials.len()),
     ];
     let lost = [
         (
             "new people and service accounts",
-            later
-                .principals()
-                .filter(|p| state.principal(p.id).is_none())
-                .count(),
+            later.principals().filter(|p| state.principal(p.id).is_none()).count(),
         ),
         (
             "new tokens, which you must replace",
-            tokens(&later)
-                .filter(|t| state.credential(&t.id).is_none())
-                .count(),
+            tokens(&later).filter(|t| state.credential(&t.id).is_none()).count(),
         ),
     ];
     info.carried.extend(carried.into_iter().filter_map(counted));
@@ -188,40 +163,25 @@ pub(super) fn restrict(catalog: &mut Catalog, later: Access, info: &mut RestoreI
 fn restricted(before: &Principal, backup: &AccessState, later: &AccessState) -> Option<Principal> {
     let after: &Principal = later.principal(before.id)?;
     let allows = |state: &AccessState, principal: &Principal, grant: &Grant| {
-        let enabled = Principal {
-            grants: principal.grants.clone(),
-            ..Default::default()
-        };
+        let enabled = Principal { grants: principal.grants.clone(), ..Default::default() };
         let wanted = backup.granted(grant);
         !wanted.is_empty()
-            && wanted
-                .without(state.permissions(&enabled, None, &grant.workspace))
-                .is_empty()
+            && wanted.without(state.permissions(&enabled, None, &grant.workspace)).is_empty()
     };
     let mut kept = before.clone();
     kept.disabled |= after.disabled;
-    kept.grants
-        .retain(|grant| after.grants.contains(grant) || allows(later, after, grant));
+    kept.grants.retain(|grant| after.grants.contains(grant) || allows(later, after, grant));
     if kept.grants != before.grants {
         // A principal who was demoted after the backup has just lost their old grant, so give them the lesser grant that
         // replaced it.
-        for grant in after
-            .grants
-            .iter()
-            .filter(|grant| allows(backup, before, grant))
-        {
-            if kept
-                .grants
-                .iter()
-                .all(|own| own.workspace != grant.workspace)
-            {
+        for grant in after.grants.iter().filter(|grant| allows(backup, before, grant)) {
+            if kept.grants.iter().all(|own| own.workspace != grant.workspace) {
                 kept.grants.push(grant.clone());
             }
         }
     }
     if let (Some(own), Some(theirs)) = (&mut kept.account, &after.account) {
-        own.certificate_names
-            .retain(|name| theirs.certificate_names.contains(name));
+        own.certificate_names.retain(|name| theirs.certificate_names.contains(name));
         // An empty list allows any source.
         if own.sources.is_empty() {
             own.sources.clone_from(&theirs.sources);

@@ -18,8 +18,7 @@ pub(super) fn name_changed(restored: &CatalogState, later: &ByKind, info: &mut R
     let (waiting, mut others): (Vec<_>, Vec<_>) = changed.into_iter().partition(|e| e.waiting);
     if let more @ 1.. = others.len().saturating_sub(LISTED) {
         others.truncate(LISTED);
-        info.lost
-            .push(format!("the later changes to {more} more definitions"));
+        info.lost.push(format!("the later changes to {more} more definitions"));
     }
     info.changed = [waiting, others].concat();
 }

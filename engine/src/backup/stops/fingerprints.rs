@@ -70,43 +70,15 @@ pub(super) fn of(state: &CatalogState) -> ByKind {
 
     let mut all = ByKind::new();
     add(&mut all, "journey", journeys.values().filter_map(journey));
-    add(
-        &mut all,
-        ENDPOINT,
-        endpoints.values().map(|one| endpoint(one, secrets)),
-    );
-    add(
-        &mut all,
-        HOOK,
-        hooks.to_stored().iter().map(|one| hook(one, secrets)),
-    );
+    add(&mut all, ENDPOINT, endpoints.values().map(|one| endpoint(one, secrets)));
+    add(&mut all, HOOK, hooks.to_stored().iter().map(|one| hook(one, secrets)));
     add(&mut all, "secret", secrets.all().map(secret));
-    add(
-        &mut all,
-        "workspace settings",
-        workspaces.all().map(workspace),
-    );
-    add(
-        &mut all,
-        "identity settings",
-        identities.values().map(identity),
-    );
-    add(
-        &mut all,
-        "event stream",
-        event_streams.all().map(|one| event_stream(one)),
-    );
-    add(
-        &mut all,
-        "path definition",
-        paths.all().map(|one| path_definition(one)),
-    );
+    add(&mut all, "workspace settings", workspaces.all().map(workspace));
+    add(&mut all, "identity settings", identities.values().map(identity));
+    add(&mut all, "event stream", event_streams.all().map(|one| event_stream(one)));
+    add(&mut all, "path definition", paths.all().map(|one| path_definition(one)));
     add(&mut all, "view", views.all().map(|one| view(one)));
-    add(
-        &mut all,
-        "alert settings",
-        alerts.all().filter_map(alert_settings),
-    );
+    add(&mut all, "alert settings", alerts.all().filter_map(alert_settings));
 
     let email = email_settings.iter().map(Message::encode_to_vec);
     let email = email.map(|bytes| fingerprint(EVERYWHERE, "", &[&bytes]));
@@ -157,8 +129,7 @@ pub(super) fn compare(backup: &ByKind, later: &ByKind) -> Vec<ChangedDefinition>
 
 fn by_name(kind: &Fingerprints) -> BTreeMap<(&str, &str), u64> {
     let all = kind.all.iter();
-    all.map(|one| ((one.workspace.as_str(), one.name.as_str()), one.hash))
-        .collect()
+    all.map(|one| ((one.workspace.as_str(), one.name.as_str()), one.hash)).collect()
 }
 
 fn add(all: &mut ByKind, kind: &str, each: impl IntoIterator<Item = Fingerprint>) {
@@ -172,11 +143,7 @@ fn fingerprint(workspace: &str, name: &str, parts: &[&[u8]]) -> Fingerprint {
         hasher.update(&(part.len() as u64).to_le_bytes());
         hasher.update(part);
     }
-    Fingerprint {
-        workspace: workspace.to_owned(),
-        name: name.to_owned(),
-        hash: hasher.digest(),
-    }
+    Fingerprint { workspace: workspace.to_owned(), name: name.to_owned(), hash: hasher.digest() }
 }
 
 fn encoded(message: Option<&impl Message>) -> Vec<u8> {
@@ -211,11 +178,7 @@ fn endpoint(saved: &stored::PutEndpoint, secrets: &StoredSecrets) -> Fingerprint
     let files = settings.credentials.iter().map(|one| &one.file);
     let files = files.chain([&settings.secret_file]);
     let times = secret_times(secrets, &saved.workspace, files);
-    fingerprint(
-        &saved.workspace,
-        &saved.name,
-        &[&settings.encode_to_vec(), &times],
-    )
+    fingerprint(&saved.workspace, &saved.name, &[&settings.encode_to_vec(), &times])
 }
 
 fn hook(saved: &stored::CatalogHook, secrets: &StoredSecrets) -> Fingerprint {
@@ -232,10 +195,7 @@ fn secret(secret: &stored::CatalogSecret) -> Fingerprint {
 }
 
 fn workspace(record: &v1::Workspace) -> Fingerprint {
-    let settings = v1::Workspace {
-        created_at: None,
-        ..record.clone()
-    };
+    let settings = v1::Workspace { created_at: None, ..record.clone() };
     fingerprint(&record.name, "", &[&settings.encode_to_vec()])
 }
 
@@ -244,11 +204,7 @@ fn identity(saved: &stored::CatalogIdentity) -> Fingerprint {
 }
 
 fn event_stream(saved: &stored::CatalogEventStream) -> Fingerprint {
-    fingerprint(
-        &saved.workspace,
-        &saved.name,
-        &[&encoded(saved.settings.as_ref())],
-    )
+    fingerprint(&saved.workspace, &saved.name, &[&encoded(saved.settings.as_ref())])
 }
 
 fn path_definition(saved: &stored::CatalogPaths) -> Fingerprint {
@@ -262,15 +218,8 @@ fn view(saved: &stored::CatalogView) -> Fingerprint {
 }
 
 fn alert_settings(alerts: &stored::WorkspaceAlerts) -> Option<Fingerprint> {
-    let settings = v1::AlertSettings {
-        revision: 0,
-        ..alerts.settings.clone()?
-    };
-    Some(fingerprint(
-        &alerts.workspace,
-        "",
-        &[&settings.encode_to_vec()],
-    ))
+    let settings = v1::AlertSettings { revision: 0, ..alerts.settings.clone()? };
+    Some(fingerprint(&alerts.workspace, "", &[&settings.encode_to_vec()]))
 }
 
 fn noun(kind: TextKind) -> &'static str {

@@ -16,32 +16,22 @@ fn restore(mut backup: Catalog, later: Catalog) -> (Catalog, RestoreInfo) {
 
 fn changes(info: &RestoreInfo) -> Vec<(&str, &str, ChangeSinceBackup, bool)> {
     let each = info.changed.iter();
-    each.map(|one| (&*one.kind, &*one.name, one.change(), one.waiting))
-        .collect()
+    each.map(|one| (&*one.kind, &*one.name, one.change(), one.waiting)).collect()
 }
 
 /// A catalog with one workspace, which `edit` gives a list. `any` stands for no restriction.
 fn with_list(entries: &str, edit: fn(&mut v1::Workspace, Option<AllowList>)) -> Catalog {
-    let list = AllowList {
-        entries: entries.split_whitespace().map(str::to_owned).collect(),
-    };
+    let list = AllowList { entries: entries.split_whitespace().map(str::to_owned).collect() };
     let mut workspace = with_defaults("default");
     edit(&mut workspace, (entries != "any").then_some(list));
-    Catalog {
-        workspaces: vec![workspace],
-        ..Default::default()
-    }
+    Catalog { workspaces: vec![workspace], ..Default::default() }
 }
 
 fn check_lists(edit: fn(&mut v1::Workspace, Option<AllowList>), rows: &[[&str; 3]]) {
     for [before, later, expected] in rows {
         let (restored, info) = restore(with_list(before, edit), with_list(later, edit));
         let case = format!("{before}, then {later}");
-        assert_eq!(
-            restored.workspaces,
-            with_list(expected, edit).workspaces,
-            "{case}"
-        );
+        assert_eq!(restored.workspaces, with_list(expected, edit).workspaces, "{case}");
         assert_eq!(info.carried.is_empty(), expected == before, "{case}");
         assert_eq!(info.changed.is_empty(), expected == later, "{case}");
     }
@@ -89,14 +79,9 @@ fn a_workspace_keeps_only_the_senders_and_origins_that_both_states_allow() {
 
 #[test]
 fn reads_stay_audited_in_a_workspace_that_had_no_record() {
-    let audited = |name| v1::Workspace {
-        audit_reads: true,
-        ..with_defaults(name)
-    };
-    let later = Catalog {
-        workspaces: vec![audited("default"), audited("new")],
-        ..Default::default()
-    };
+    let audited = |name| v1::Workspace { audit_reads: true, ..with_defaults(name) };
+    let later =
+        Catalog { workspaces: vec![audited("default"), audited("new")], ..Default::default() };
 
     let (restored, info) = restore(Catalog::default(), later);
     assert_eq!(restored.workspaces, [audited("default")]);
@@ -107,10 +92,8 @@ fn reads_stay_audited_in_a_workspace_that_had_no_record() {
 #[test]
 fn access_control_stays_on_with_the_stricter_login_rules() {
     let with_logins = |guarded, providers: &[&str], policy| {
-        let provider = |name: &&str| LoginProvider {
-            name: (*name).to_owned(),
-            ..Default::default()
-        };
+        let provider =
+            |name: &&str| LoginProvider { name: (*name).to_owned(), ..Default::default() };
         let logins = LoginSettings {
             providers: providers.iter().map(provider).collect(),
             policy: Some(policy),
@@ -143,27 +126,17 @@ fn access_control_stays_on_with_the_stricter_login_rules() {
 
     let backup = with_logins(false, &["old"], before);
     let (restored, _) = restore(backup, with_logins(true, &["new"], after));
-    let expected = LoginPolicy {
-        session_seconds: 600,
-        ..after
-    };
+    let expected = LoginPolicy { session_seconds: 600, ..after };
     assert_eq!(restored.access, with_logins(true, &[], expected).access);
 }
 
 fn text(name: &str, text: &str) -> CatalogDraft {
-    CatalogDraft {
-        journey: name.to_owned(),
-        text: text.to_owned(),
-        ..Default::default()
-    }
+    CatalogDraft { journey: name.to_owned(), text: text.to_owned(), ..Default::default() }
 }
 
 fn endpoint(name: &str, secret_file: &str, put_at: i64) -> PutEndpoint {
-    let settings = v1::Endpoint {
-        secret_file: secret_file.to_owned(),
-        put_at,
-        ..Default::default()
-    };
+    let settings =
+        v1::Endpoint { secret_file: secret_file.to_owned(), put_at, ..Default::default() };
     PutEndpoint {
         name: name.to_owned(),
         endpoint: settings.encode_to_vec().into(),
@@ -174,11 +147,7 @@ fn endpoint(name: &str, secret_file: &str, put_at: i64) -> PutEndpoint {
 #[test]
 fn definitions_are_named_if_their_content_or_their_secret_changed() {
     use ChangeSinceBackup::{Added, Changed, Deleted};
-    let secret = |at| CatalogSecret {
-        name: "key".to_owned(),
-        at,
-        ..Default::default()
-    };
+    let secret = |at| CatalogSecret { name: "key".to_owned(), at, ..Default::default() };
     let backup = Catalog {
         endpoints: vec![
             endpoint("same", "", 1),
@@ -219,11 +188,8 @@ fn definitions_are_named_if_their_content_or_their_secret_changed() {
 
 #[test]
 fn a_cluster_at_level_10_records_no_fingerprints_and_nothing_is_named() {
-    let mut backup = Catalog {
-        level: 10,
-        templates: vec![text("kept", "Hello")],
-        ..Default::default()
-    };
+    let mut backup =
+        Catalog { level: 10, templates: vec![text("kept", "Hello")], ..Default::default() };
     let stops = snapshot(&state_of(&backup));
     assert!(stops.fingerprints.is_empty());
 

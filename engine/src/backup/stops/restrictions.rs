@@ -24,10 +24,8 @@ pub(super) fn snapshot(state: &CatalogState, stops: &mut Stops) {
 
     let settings = state.privacy_settings.all();
     let downloads = settings.filter(|setting| setting.journey == DOWNLOADS);
-    let downloads = downloads.map(|setting| CatalogDraft {
-        actor: String::new(),
-        ..CatalogDraft::clone(setting)
-    });
+    let downloads = downloads
+        .map(|setting| CatalogDraft { actor: String::new(), ..CatalogDraft::clone(setting) });
     stops.restricted_downloads = downloads.collect();
 }
 
@@ -69,9 +67,7 @@ pub(super) fn apply(
                 ..later.clone()
             });
             let workspace = &later.workspace;
-            carried.push(format!(
-                "the restriction of downloads in workspace {workspace}"
-            ));
+            carried.push(format!("the restriction of downloads in workspace {workspace}"));
         }
     }
 }
@@ -85,18 +81,10 @@ fn tighten(record: &mut Workspace, later: &Workspace) -> Vec<&'static str> {
         kept.push("the restriction of senders");
     }
     let destinations = later.allowed_destinations.as_ref();
-    if narrow_list(
-        &mut record.allowed_destinations,
-        destinations,
-        destination_covers,
-    ) {
+    if narrow_list(&mut record.allowed_destinations, destinations, destination_covers) {
         kept.push("the restriction of destinations");
     }
-    if narrow(
-        &mut record.allowed_origins,
-        &later.allowed_origins,
-        origin_covers,
-    ) {
+    if narrow(&mut record.allowed_origins, &later.allowed_origins, origin_covers) {
         kept.push("the restriction of origins");
     }
     if later.audit_reads && !record.audit_reads {

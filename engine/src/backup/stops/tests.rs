@@ -6,24 +6,12 @@ use sojourn_proto::v1::{BroadcastState, Grant};
 
 /// One principal, whose grants are written as `workspace:profile`.
 fn person(grants: &str) -> Option<Access> {
-    let grants = grants
-        .split(' ')
-        .filter_map(|grant| grant.split_once(':'))
-        .map(|(workspace, profile)| Grant {
-            workspace: workspace.into(),
-            profile: profile.into(),
-            ..Default::default()
+    let grants =
+        grants.split(' ').filter_map(|grant| grant.split_once(':')).map(|(workspace, profile)| {
+            Grant { workspace: workspace.into(), profile: profile.into(), ..Default::default() }
         });
-    let principals = vec![Principal {
-        id: 1,
-        grants: grants.collect(),
-        ..Default::default()
-    }];
-    Some(Access {
-        position: 1,
-        principals,
-        ..Default::default()
-    })
+    let principals = vec![Principal { id: 1, grants: grants.collect(), ..Default::default() }];
+    Some(Access { position: 1, principals, ..Default::default() })
 }
 
 #[test]
@@ -36,14 +24,8 @@ fn a_person_keeps_the_lesser_of_their_two_profiles() {
         ("a:admin", "*:super_admin", "a:admin"),
         ("a:admin", "b:admin", ""),
     ] {
-        let mut catalog = Catalog {
-            access: person(before),
-            ..Default::default()
-        };
-        let stops = Stops {
-            access: person(later),
-            ..Default::default()
-        };
+        let mut catalog = Catalog { access: person(before), ..Default::default() };
+        let stops = Stops { access: person(later), ..Default::default() };
         apply(&mut catalog, stops, &mut RestoreInfo::default());
         assert_eq!(
             catalog.access.unwrap().principals,
@@ -75,14 +57,9 @@ fn no_broadcast_continues_by_itself() {
         let mut all = Vec::from_iter(before.map(|batch| broadcast(Sending, batch)));
         keep_broadcast(&mut all, broadcast(later.0, later.1));
         broadcasts::restore(&mut all, &mut None, Time(2));
-        let found = Vec::from_iter(all.iter().map(|b| {
-            (
-                b.state(),
-                b.batch,
-                b.closed,
-                b.note.contains("get it again"),
-            )
-        }));
+        let found = Vec::from_iter(
+            all.iter().map(|b| (b.state(), b.batch, b.closed, b.note.contains("get it again"))),
+        );
         assert_eq!(
             found,
             [(expected, before.unwrap_or(0), expected != Paused, warns)],
@@ -108,15 +85,9 @@ fn a_rescheduled_broadcast_keeps_its_new_time() {
 
 #[test]
 fn whatever_was_closed_or_deleted_comes_back_stopped() {
-    for later in [
-        v1::JourneyState::Held,
-        v1::JourneyState::Dropped,
-        v1::JourneyState::Draining,
-    ] {
-        let journey = |state: v1::JourneyState| CatalogJourney {
-            state: state as u32,
-            ..Default::default()
-        };
+    for later in [v1::JourneyState::Held, v1::JourneyState::Dropped, v1::JourneyState::Draining] {
+        let journey =
+            |state: v1::JourneyState| CatalogJourney { state: state as u32, ..Default::default() };
         let mut catalog = Catalog {
             journeys: vec![journey(v1::JourneyState::Active)],
             event_streams: vec![Default::default()],
@@ -125,15 +96,8 @@ fn whatever_was_closed_or_deleted_comes_back_stopped() {
         };
         let mut original = CatalogState::default();
         original.journeys.insert(Default::default(), journey(later));
-        apply(
-            &mut catalog,
-            snapshot(&original),
-            &mut RestoreInfo::default(),
-        );
-        let paused = CatalogJourney {
-            entries_wait: true,
-            ..journey(v1::JourneyState::Held)
-        };
+        apply(&mut catalog, snapshot(&original), &mut RestoreInfo::default());
+        let paused = CatalogJourney { entries_wait: true, ..journey(v1::JourneyState::Held) };
         assert_eq!(catalog.journeys, [paused]);
         assert!(catalog.event_streams[0].paused && catalog.hooks[0].generation != 0);
     }

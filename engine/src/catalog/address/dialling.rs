@@ -50,11 +50,7 @@ impl Country {
     }
 
     fn new(rules: &'static Metadata) -> Country {
-        Country {
-            code: rules.country_code().to_string(),
-            rules,
-            patterns: OnceLock::new(),
-        }
+        Country { code: rules.country_code().to_string(), rules, patterns: OnceLock::new() }
     }
 
     /// The main country of an international number's calling code, and the digits after that code.
@@ -99,9 +95,7 @@ impl Country {
         });
         let domestic = dialled.as_deref().into_iter().chain([digits]);
         let domestic = domestic.map(|number| format!("{}{number}", self.code));
-        let abroad = exit
-            .as_ref()
-            .map(|exit| exit.replace(digits, "").into_owned());
+        let abroad = exit.as_ref().map(|exit| exit.replace(digits, "").into_owned());
         let all = domestic.chain(abroad).chain([digits.to_owned()]);
         all.filter(|number| is_valid(number)).collect()
     }
@@ -224,10 +218,7 @@ mod tests {
     #[test]
     fn all_spellings_of_a_number_match_with_and_without_a_country() {
         for (country, spellings) in [
-            (
-                "US",
-                "+15005550101,15005550101,(500) 555-0101,001 500 555 0101",
-            ),
+            ("US", "+15005550101,15005550101,(500) 555-0101,001 500 555 0101"),
             ("US", "+447700900123,011 44 7700 900123,447700900123"),
             ("GB", "+447700900123,07700 900123,447700900123,7700900123"),
             ("GB", "+447700900123,+44 07700 900123,07700 900123"),
@@ -260,10 +251,7 @@ mod tests {
             ("+31612345678", "06 12 34 56 78", "FR"),
             ("06 12 34 56 78", "+31612345678", "FR"),
         ] {
-            assert!(
-                !blocks(entry, recipient, home),
-                "{entry} {recipient} {home}"
-            );
+            assert!(!blocks(entry, recipient, home), "{entry} {recipient} {home}");
         }
     }
 

@@ -11,10 +11,7 @@ fn scheduled() -> CatalogState {
     state.broadcasts.put(CatalogBroadcast {
         workspace: "shop".into(),
         name: "news".into(),
-        content: Some(BroadcastContent {
-            audience: "pro".into(),
-            ..BroadcastContent::default()
-        }),
+        content: Some(BroadcastContent { audience: "pro".into(), ..BroadcastContent::default() }),
         at_most: 10,
         starts_at: HOUR,
         state: BroadcastState::Sending.into(),
@@ -31,9 +28,7 @@ fn news(state: &CatalogState) -> CatalogBroadcast {
 fn take(state: &mut CatalogState, step: BroadcastStep, hour: i64) -> bool {
     let change = step.apply(&news(state), &state.batches, Time(hour * HOUR));
     let change = change.unwrap();
-    change
-        .map(|change| state.change_broadcast(change))
-        .is_some()
+    change.map(|change| state.change_broadcast(change)).is_some()
 }
 
 fn withdrawn_at(broadcast: &CatalogBroadcast, hour: i64) -> Option<&'static str> {
@@ -96,10 +91,7 @@ fn a_restore_does_not_reopen_a_broadcast_that_had_ended() {
     let mut reopened = state.batches.get(1).unwrap().clone();
     reopened.set_state(BatchState::Paused);
     reopened.total = Some(5);
-    let mut batches = Some(CatalogBatches {
-        batches: vec![reopened],
-        last: 1,
-    });
+    let mut batches = Some(CatalogBatches { batches: vec![reopened], last: 1 });
     let mut broadcasts = [news(&state)];
     restore(&mut broadcasts, &mut batches, Time(3 * HOUR));
     assert_eq!(broadcasts[0].state(), BroadcastState::Sent);

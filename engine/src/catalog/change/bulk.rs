@@ -57,10 +57,7 @@ impl Catalog {
         until: Instant,
     ) -> Result<bool, ChangeError> {
         let serve = |backlog| self.clone().propose_reservations(backlog);
-        self.bulk
-            .reservations
-            .submit(reservation, until, serve)
-            .await?
+        self.bulk.reservations.submit(reservation, until, serve).await?
     }
 
     /// The most reservations that the cluster's level allows in flight.
@@ -80,11 +77,7 @@ impl Catalog {
         while backlog.has_more() {
             let turn = self.turns.take(LANE).await;
             let is_batched = self.level.has(Feature::ReservationBatches);
-            let limit = if is_batched {
-                BATCH_RESERVATIONS
-            } else {
-                singles
-            };
+            let limit = if is_batched { BATCH_RESERVATIONS } else { singles };
             let batch = backlog.take(limit, |_| Some(1));
             let open = batch.iter().filter(|w| known(&w.request).is_none());
             let reservations: Vec<_> = open.map(|w| w.request.clone()).collect();

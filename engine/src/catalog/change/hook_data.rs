@@ -48,9 +48,7 @@ impl Catalog {
                 continue;
             }
             let changes = batch.iter_mut().map(|w| std::mem::take(&mut w.request));
-            let change = Change::HookData(HookDataChanges {
-                changes: changes.collect(),
-            });
+            let change = Change::HookData(HookDataChanges { changes: changes.collect() });
             let result = self.commit(change, "", Vec::new(), turn).await;
             for waiter in batch {
                 waiter.respond(result.clone().map(drop));

@@ -72,11 +72,7 @@ impl Catalog {
             if let Some(change) = draft.latest.clone() {
                 let rows = self.audit_rows(&draft.state, &Change::Suppressions(change.clone()));
                 draft.rows.extend(rows);
-                let SuppressionChange {
-                    workspace,
-                    add,
-                    remove,
-                } = change;
+                let SuppressionChange { workspace, add, remove } = change;
                 let combined = draft.combined.get_or_insert_default();
                 combined.workspace = workspace;
                 combined.add.extend(add);
@@ -117,20 +113,13 @@ impl Catalog {
             })));
             let (preparing, mut prepared) = mpsc::channel(1);
             let (result, outcome) = watch::channel(Err(ChangeError::late()));
-            let seat = confirmed.and(Ok(Seat {
-                draft: draft.clone(),
-                preparing,
-                outcome,
-            }));
+            let seat = confirmed.and(Ok(Seat { draft: draft.clone(), preparing, outcome }));
             for waiter in batch {
                 waiter.respond(seat.clone());
             }
             drop(seat);
             let _ = timeout_at(until, prepared.recv()).await;
-            let entry = draft
-                .lock()
-                .take()
-                .and_then(|d| Some((d.combined?, d.rows)));
+            let entry = draft.lock().take().and_then(|d| Some((d.combined?, d.rows)));
             let committed = match entry {
                 Some((change, rows)) => {
                     let change = Change::Suppressions(change);

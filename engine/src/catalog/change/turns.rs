@@ -28,8 +28,6 @@ impl Turns {
         let lane = self.lanes.lock().entry(lane).or_default().clone();
         let lane = lane.lock_owned().await;
         let turn = self.turn.clone().lock_owned().await;
-        Turn {
-            _guards: Arc::new([turn, lane]),
-        }
+        Turn { _guards: Arc::new([turn, lane]) }
     }
 }

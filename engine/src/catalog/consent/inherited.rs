@@ -45,14 +45,12 @@ impl CatalogState {
         reason: i32,
         at: i64,
     ) -> Option<Suppression> {
-        Feature::LastingOptOuts
-            .is_available_at(self.cluster.level)
-            .then(|| Suppression {
-                address: choice_key(workspace, record),
-                reason,
-                at,
-                ..Suppression::default()
-            })
+        Feature::LastingOptOuts.is_available_at(self.cluster.level).then(|| Suppression {
+            address: choice_key(workspace, record),
+            reason,
+            at,
+            ..Suppression::default()
+        })
     }
 
     /// Builds entries that record the customer's consent under each identifier, which permanently lifts the opt-outs inherited
@@ -72,22 +70,16 @@ impl CatalogState {
         let mut hashes = self.erasures.emails_of(&record.to_string());
         hashes.extend_from_slice(emails);
         let key = choice_key(workspace, record);
-        list.listed_as(workspace, &key)
-            .any(|entry| is_lasting(&entry))
+        list.listed_as(workspace, &key).any(|entry| is_lasting(&entry))
             || hashes.iter().any(|hashed| {
                 let listed = list.listed_as(workspace, hashed);
-                listed
-                    .chain(list.readable(workspace, hashed))
-                    .next()
-                    .is_some()
+                listed.chain(list.readable(workspace, hashed)).next().is_some()
             })
     }
 
     /// The time of the opt-out that must outlive a customer's record, if there is one.
     pub fn opt_out_to_keep(&self, workspace: &str, customer: &Customer) -> Option<i64> {
-        let mut lasting = self
-            .inheritance(workspace, &Subscriber::of(customer))
-            .opt_outs;
+        let mut lasting = self.inheritance(workspace, &Subscriber::of(customer)).opt_outs;
         // Leave out opt-outs that are listed under an address. A copy under the identifier would keep blocking the person after
         // the address was removed from the list.
         lasting.retain(is_lasting);
@@ -104,24 +96,20 @@ impl CatalogState {
         }
         // Skip the addresses that the person still has, because the ordinary lookup checks them.
         let is_current = |hashed: &str| {
-            let mut forms = who
-                .addresses
-                .iter()
-                .flat_map(|address| self.matching_forms(workspace, address));
+            let mut forms =
+                who.addresses.iter().flat_map(|address| self.matching_forms(workspace, address));
             forms.any(|form| hashed_address(workspace, &form) == hashed)
         };
         for identifier in &who.identifiers {
             let record = RecordId::of(workspace, identifier);
-            let lasting = list
-                .listed_as(workspace, &choice_key(workspace, record))
-                .filter(is_lasting);
+            let lasting =
+                list.listed_as(workspace, &choice_key(workspace, record)).filter(is_lasting);
             let (left, joined): (Vec<_>, Vec<_>) = lasting.partition(|entry| entry.reason == LEFT);
             let holds = |entry: &Suppression| joined.iter().all(|consent| consent.at <= entry.at);
             found.opt_outs.extend(left.into_iter().filter(holds));
             for hashed in self.erasures.emails_of(&record.to_string()) {
-                let listed = list
-                    .listed_as(workspace, &hashed)
-                    .chain(list.readable(workspace, &hashed));
+                let listed =
+                    list.listed_as(workspace, &hashed).chain(list.readable(workspace, &hashed));
                 for entry in listed.filter(|entry| {
                     entry.reason() == SuppressionReason::Unsubscribed && entry.topic.is_empty()
                 }) {

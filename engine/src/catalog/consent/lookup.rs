@@ -133,17 +133,13 @@ impl CatalogState {
                 address.contains('@') && inheritance.withdrawn.contains(entry)
             };
             let listed = listed.filter(|entry| entry.topic.is_empty() && !is_withdrawn(entry));
-            entries.extend(listed.map(|entry| Suppression {
-                address: address.clone(),
-                ..entry
-            }));
+            entries.extend(listed.map(|entry| Suppression { address: address.clone(), ..entry }));
         }
         ConsentListing {
             entries,
             inherited: inheritance.opt_outs,
-            topics: policy.map_or_else(Vec::new, |policy| {
-                self.topic_choices(workspace, policy, who)
-            }),
+            topics: policy
+                .map_or_else(Vec::new, |policy| self.topic_choices(workspace, policy, who)),
         }
     }
 

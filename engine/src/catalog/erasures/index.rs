@@ -40,11 +40,7 @@ impl Term<'_> {
 fn keys(erasure: &Erasure) -> impl Iterator<Item = Vec<u8>> {
     let awaits_backup =
         erasure.erased_at <= 0 || erasure.locations.iter().any(|l| l.recorded_at == 0);
-    let backed_up_from = if awaits_backup {
-        i64::MAX
-    } else {
-        erasure.erased_at
-    };
+    let backed_up_from = if awaits_backup { i64::MAX } else { erasure.erased_at };
     let terms = [
         Term::Workspace(&erasure.workspace),
         Term::Request(&erasure.request_id),

@@ -3,10 +3,7 @@
 use super::*;
 
 fn erasure(n: i64) -> Erasure {
-    let location = stored::ErasureLocation {
-        place: "/a".to_owned(),
-        recorded_at: n % 2,
-    };
+    let location = stored::ErasureLocation { place: "/a".to_owned(), recorded_at: n % 2 };
     Erasure {
         id: format!("{:03}", n * 37 % 211),
         workspace: format!("w{}", n % 2),
@@ -48,10 +45,7 @@ fn lookups_find_what_a_scan_finds() {
         let page = erasures.of_workspace(&one.workspace, Some(&one.id));
         assert!(page.eq(own().filter(|e| e.id <= one.id)));
         let started = own().find(|e| e.request_id == one.request_id);
-        assert_eq!(
-            erasures.of_request(&one.workspace, &one.request_id),
-            started
-        );
+        assert_eq!(erasures.of_request(&one.workspace, &one.request_id), started);
     }
 }
 
@@ -61,13 +55,7 @@ fn lookups_find_what_a_scan_finds() {
 fn a_backup_changes_what_a_scan_would_change() {
     let mut erasures = filled();
     let mut all: Vec<_> = erasures.all().collect();
-    for (place, at) in [
-        ("/a", 30),
-        ("/b", 45),
-        ("/a", 99),
-        ("/b", i64::MAX),
-        ("/c", -1),
-    ] {
+    for (place, at) in [("/a", 30), ("/b", 45), ("/a", 99), ("/b", i64::MAX), ("/c", -1)] {
         for erasure in &mut all {
             let listed = erasure.locations.iter_mut().find(|l| l.place == place);
             if (1..=at).contains(&erasure.erased_at) {
@@ -75,17 +63,12 @@ fn a_backup_changes_what_a_scan_would_change() {
                     listed.recorded_at = at;
                 }
             } else if listed.is_none() {
-                erasure.locations.push(stored::ErasureLocation {
-                    place: place.to_owned(),
-                    recorded_at: 0,
-                });
+                erasure
+                    .locations
+                    .push(stored::ErasureLocation { place: place.to_owned(), recorded_at: 0 });
             }
         }
-        erasures.backed_up(&BackupInfo {
-            place: place.to_owned(),
-            at,
-            ..BackupInfo::default()
-        });
+        erasures.backed_up(&BackupInfo { place: place.to_owned(), at, ..BackupInfo::default() });
         assert_eq!(Vec::from_iter(erasures.all()), all, "{place} at {at}");
     }
 }

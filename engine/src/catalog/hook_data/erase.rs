@@ -89,10 +89,7 @@ impl HookData {
 
     /// Applies erasures to a catalog that is being restored, and deletes the events that match them. Blocks.
     pub fn erase_offline(&mut self, erasures: &[Erasure]) {
-        self.erase(
-            &Vec::from_iter(erasures),
-            Feature::ErasureMatching.min_level(),
-        );
+        self.erase(&Vec::from_iter(erasures), Feature::ErasureMatching.min_level());
         for change in self.plan_erasure(erasures).0 {
             if let Some(data) = self.0.get_mut(&(change.workspace, change.hook)) {
                 for number in change.remove {

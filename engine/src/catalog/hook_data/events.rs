@@ -69,8 +69,7 @@ impl EventList {
 
     /// Whether an event about this record is about to be delivered.
     pub fn has_ready_about(&self, key: &[u8]) -> bool {
-        self.numbers_about(key)
-            .any(|number| self.ready.get(&number.to_be_bytes()).is_some())
+        self.numbers_about(key).any(|number| self.ready.get(&number.to_be_bytes()).is_some())
     }
 
     pub(super) fn numbers_about(&self, key: &[u8]) -> impl Iterator<Item = u64> {
@@ -95,8 +94,7 @@ impl EventList {
         self.by_number.insert(&number, &event.encode_to_vec());
         self.times.insert(&number, &event.kept_at.to_be_bytes());
         for key in &event.records {
-            self.by_record
-                .insert(&[&key[..], &number[..]].concat(), &[]);
+            self.by_record.insert(&[&key[..], &number[..]].concat(), &[]);
         }
         self.bytes += event.encoded_len();
         self.events += events_in(event);
@@ -135,7 +133,6 @@ impl EventList {
 
     pub(super) fn to_stored(&self) -> Vec<Bytes> {
         let all = self.by_number.ascending(&[]);
-        all.map(|(_, event)| Bytes::copy_from_slice(event))
-            .collect()
+        all.map(|(_, event)| Bytes::copy_from_slice(event)).collect()
     }
 }

@@ -31,13 +31,9 @@ fn customer_prefix(id: RecordId) -> Vec<u8> {
 }
 
 fn customer_keys(workspace: &str, record: &HookRecord) -> Vec<Vec<u8>> {
-    let customers = record
-        .links
-        .iter()
-        .filter_map(|link| link.customer.as_ref());
+    let customers = record.links.iter().filter_map(|link| link.customer.as_ref());
     let ids = customers.map(|customer| RecordId::of_stored(workspace, Some(customer)));
-    ids.map(|id| [&customer_prefix(id)[..], &record.key[..]].concat())
-        .collect()
+    ids.map(|id| [&customer_prefix(id)[..], &record.key[..]].concat()).collect()
 }
 
 /// The sort key for links. At equal times a removal sorts last, and so wins. Remaining ties are broken by customer rather than
@@ -181,7 +177,6 @@ impl Records {
 
     pub fn to_stored(&self) -> Vec<Bytes> {
         let all = self.all.ascending(&[]);
-        all.map(|(_, record)| Bytes::copy_from_slice(record))
-            .collect()
+        all.map(|(_, record)| Bytes::copy_from_slice(record)).collect()
     }
 }

@@ -41,11 +41,7 @@ fn content_of(workspace: &str, event: &KeptEvent) -> Content {
     }
     if let Some(request) = &event.request {
         content.add(&String::from_utf8_lossy(&request.body));
-        for text in request
-            .headers
-            .values()
-            .chain([&request.path, &request.query])
-        {
+        for text in request.headers.values().chain([&request.path, &request.query]) {
             content.add(text);
         }
     }
@@ -60,10 +56,7 @@ impl HookData {
             let waiting = data.waiting.after(0).map(|event| (true, event));
             let dropped = data.dropped.after(0).map(|event| (false, event));
             waiting.chain(dropped).map(move |(is_waiting, event)| {
-                let keys = data
-                    .route(&event)
-                    .into_iter()
-                    .filter_map(|link| link.customer);
+                let keys = data.route(&event).into_iter().filter_map(|link| link.customer);
                 let keys = keys.map(|key| serde_json::json!({ key.name: key.value }).to_string());
                 Kept {
                     hook,
@@ -93,17 +86,13 @@ impl HookData {
         for (workspace, people) in workspaces {
             let mut numbers: BTreeMap<&str, Vec<u64>> = BTreeMap::new();
             for kept in self.events(workspace) {
-                let due = people
-                    .iter()
-                    .filter(|(erasure, _)| kept.event.at <= covered_until(erasure));
+                let due =
+                    people.iter().filter(|(erasure, _)| kept.event.at <= covered_until(erasure));
                 let found: Vec<_> = due
                     .filter_map(|(erasure, person)| Some((&erasure.id, kept.concerns(person)?)))
                     .collect();
                 if found.iter().any(|(_, how)| how.is_certain()) {
-                    numbers
-                        .entry(kept.hook)
-                        .or_default()
-                        .push(kept.event.number);
+                    numbers.entry(kept.hook).or_default().push(kept.event.number);
                 } else {
                     for (id, _) in found {
                         *doubtful.entry(id.clone()).or_default() += 1;

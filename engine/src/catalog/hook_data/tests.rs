@@ -7,10 +7,7 @@ use sojourn_proto::v1;
 const SPACE: &str = "default";
 
 fn customer(name: &str) -> v1::Identifier {
-    v1::Identifier {
-        name: "id".to_owned(),
-        value: name.to_owned(),
-    }
+    v1::Identifier { name: "id".to_owned(), value: name.to_owned() }
 }
 
 /// `=` gives the record to this customer alone, `+` adds them, and `-` removes them.
@@ -23,11 +20,7 @@ fn link(record: u8, change: &str, time: i64) -> HookDataChange {
         removed: sign == "-",
     };
     HookDataChange {
-        links: vec![HookRecord {
-            key: vec![record; 16].into(),
-            links: vec![link],
-            touched_at: 0,
-        }],
+        links: vec![HookRecord { key: vec![record; 16].into(), links: vec![link], touched_at: 0 }],
         ..HookDataChange::default()
     }
 }
@@ -46,10 +39,7 @@ fn event(record: u8, at: i64, data: &'static str) -> KeptEvent {
 }
 
 fn wait(record: u8, at: i64, data: &'static str) -> HookDataChange {
-    HookDataChange {
-        wait: vec![event(record, at, data)],
-        ..HookDataChange::default()
-    }
+    HookDataChange { wait: vec![event(record, at, data)], ..HookDataChange::default() }
 }
 
 #[derive(Default)]
@@ -66,11 +56,8 @@ impl Store {
             ..CatalogHook::default()
         });
         let hooks = Hooks::from_stored(saved.to_vec(), Vec::new());
-        let changes = vec![HookDataChange {
-            workspace: SPACE.to_owned(),
-            hook: hook.to_owned(),
-            ..change
-        }];
+        let changes =
+            vec![HookDataChange { workspace: SPACE.to_owned(), hook: hook.to_owned(), ..change }];
         let changes = stored::HookDataChanges { changes };
         self.data.change(changes, at, &hooks, &self.erasures);
         assert_eq!(HookData::from_stored(self.data.to_stored()), self.data);
@@ -97,14 +84,8 @@ impl Store {
 
 #[test]
 fn an_event_goes_to_whoever_had_the_record_in_any_order_of_arrival() {
-    let mut links = [
-        ("=ann", 10),
-        ("=bob", 20),
-        ("+cy", 30),
-        ("-bob", 40),
-        ("-cy", 50),
-        ("+di", 60),
-    ];
+    let mut links =
+        [("=ann", 10), ("=bob", 20), ("+cy", 30), ("-bob", 40), ("-cy", 50), ("+di", 60)];
     for turn in 0..12 {
         match turn {
             6 => links.reverse(),
@@ -184,10 +165,7 @@ fn an_erasure_leaves_nothing_of_its_customer_and_spares_other_waiting_events() {
         addresses: vec![hashed_address(SPACE, "ann@example.org")],
         ..Erasure::default()
     };
-    let retention = Erasure {
-        inactive_before: Some(1),
-        ..erasure.clone()
-    };
+    let retention = Erasure { inactive_before: Some(1), ..erasure.clone() };
     store.apply(link(8, "=ann", 9), 9);
     store.data.erase(&[&retention], 9);
     assert_eq!(store.recipients(8, 30), "ann", "an order after the cutoff");
@@ -200,11 +178,7 @@ fn an_erasure_leaves_nothing_of_its_customer_and_spares_other_waiting_events() {
     store.erasures.put(erasure);
     store.apply(link(6, "=ann", 9), 12);
     assert_eq!(store.lists(), (1, 0));
-    assert!(
-        !format!("{:?}", store.data.to_stored())
-            .to_lowercase()
-            .contains("ann")
-    );
+    assert!(!format!("{:?}", store.data.to_stored()).to_lowercase().contains("ann"));
 
     store.apply(link(7, "=ann", 20), 20);
     let found = [1, 2, 6, 7].map(|record| store.recipients(record, 30));

@@ -19,21 +19,16 @@ impl CatalogState {
     fn applied_record(&self, workspace: &str, id: String) -> CatalogDraft {
         match self.applied.get(workspace, &id) {
             Some(record) => CatalogDraft::clone(record),
-            None => CatalogDraft {
-                workspace: workspace.to_owned(),
-                journey: id,
-                ..Default::default()
-            },
+            None => {
+                CatalogDraft { workspace: workspace.to_owned(), journey: id, ..Default::default() }
+            }
         }
     }
 
     pub(super) fn record_applied(&mut self, change: stored::AppliedChange) {
         for (id, text) in change.fingerprints {
             let exists = !text.is_empty();
-            let record = CatalogDraft {
-                text,
-                ..self.applied_record(&change.workspace, id)
-            };
+            let record = CatalogDraft { text, ..self.applied_record(&change.workspace, id) };
             self.note_edits([Edit { record, exists }]);
         }
     }
@@ -103,19 +98,11 @@ impl CatalogState {
                     ("time_zone", old.time_zone != new.time_zone),
                     ("locale", old.locale != new.locale),
                     ("company", old.company != new.company),
-                    (
-                        "allowed_origins",
-                        old.allowed_origins != new.allowed_origins,
-                    ),
-                    (
-                        "record_everything",
-                        old.record_everything != new.record_everything,
-                    ),
+                    ("allowed_origins", old.allowed_origins != new.allowed_origins),
+                    ("record_everything", old.record_everything != new.record_everything),
                 ];
                 let changed = keys.into_iter().filter(|(_, differs)| *differs);
-                return changed
-                    .map(|(key, _)| edit(&new.name, "workspace", key, true))
-                    .collect();
+                return changed.map(|(key, _)| edit(&new.name, "workspace", key, true)).collect();
             }
             _ => return Vec::new(),
         }]

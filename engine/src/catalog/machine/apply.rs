@@ -70,34 +70,23 @@ impl CatalogState {
             Change::Suppressions(c) => self.change_suppressions(at, c),
             Change::ReserveEntry(c) => self.reserve_entry(c)?,
             Change::ReserveEntries(c) => self.reserve_entries(c),
-            Change::Draft(c) => self
-                .drafts
-                .change(index, at, actor, c.into())
-                .map(|_| Keep)?,
-            Change::PathsDraft(c) => self
-                .paths_drafts
-                .change(index, at, actor, c.into())
-                .map(|_| Keep)?,
-            Change::DashboardSchedule(c) => self
-                .dashboard_schedules
-                .change(index, at, actor, c.into())
-                .map(|_| Keep)?,
-            Change::Picture(c) => self
-                .pictures
-                .change(index, at, actor, c.into())
-                .map(|_| Keep)?,
-            Change::ContactPolicy(c) => self
-                .contact_policies
-                .change(index, at, actor, c.into())
-                .map(|_| Keep)?,
-            Change::Integration(c) => self
-                .integrations
-                .change(index, at, actor, c.into())
-                .map(|_| Keep)?,
-            Change::Audience(c) => self
-                .audiences
-                .change(index, at, actor, c.into())
-                .map(|_| Advance)?,
+            Change::Draft(c) => self.drafts.change(index, at, actor, c.into()).map(|_| Keep)?,
+            Change::PathsDraft(c) => {
+                self.paths_drafts.change(index, at, actor, c.into()).map(|_| Keep)?
+            }
+            Change::DashboardSchedule(c) => {
+                self.dashboard_schedules.change(index, at, actor, c.into()).map(|_| Keep)?
+            }
+            Change::Picture(c) => self.pictures.change(index, at, actor, c.into()).map(|_| Keep)?,
+            Change::ContactPolicy(c) => {
+                self.contact_policies.change(index, at, actor, c.into()).map(|_| Keep)?
+            }
+            Change::Integration(c) => {
+                self.integrations.change(index, at, actor, c.into()).map(|_| Keep)?
+            }
+            Change::Audience(c) => {
+                self.audiences.change(index, at, actor, c.into()).map(|_| Advance)?
+            }
             Change::Dashboard(c) => self.change_dashboard(index, at, actor, c)?,
             Change::DashboardTypes(c) => self.set_dashboard_types(c),
             Change::Template(c) => self.change_template(index, at, actor, c)?,
@@ -182,28 +171,22 @@ impl CatalogState {
         // Without a hold, the operator has chosen to run as in the backup. That is no reason to
         // send data to an endpoint that was deleted.
         if !self.sending.holds_timers() {
-            self.cluster
-                .decide(index, |entry| entry.change() != ChangeSinceBackup::Deleted);
+            self.cluster.decide(index, |entry| entry.change() != ChangeSinceBackup::Deleted);
         }
         // A restore can raise the feature level without going through `raise_level`, so check for `Feature::Corrections` here
         // too.
         self.adopt_corrections(index, at);
         if Feature::Audiences.is_available_at(self.cluster.level) {
             let position = index;
-            self.resumed = Some(stored::Resumed {
-                position,
-                at,
-                released_at: None,
-            });
+            self.resumed = Some(stored::Resumed { position, at, released_at: None });
         }
         self.cluster.position = index;
         Advance
     }
 
     fn accept_restored(&mut self, index: u64, accepted: &stored::AcceptedDefinitions) -> Position {
-        self.cluster.decide(index, |entry| {
-            accepted.definitions.iter().any(|one| is_same(one, entry))
-        });
+        self.cluster
+            .decide(index, |entry| accepted.definitions.iter().any(|one| is_same(one, entry)));
         Advance
     }
 
@@ -237,8 +220,7 @@ impl CatalogState {
     }
 
     fn change_suppressions(&mut self, at: i64, change: stored::SuppressionChange) -> Position {
-        self.suppression_feed
-            .note(&self.event_streams, &self.suppressions, &change, at);
+        self.suppression_feed.note(&self.event_streams, &self.suppressions, &change, at);
         self.suppressions.change(change);
         Keep
     }
@@ -267,9 +249,7 @@ impl CatalogState {
         let key = (text.workspace.clone(), text.journey.clone());
         let is_deletion = text.save.is_none();
         let types = |all: &Texts| {
-            all.get(&key.0, &key.1)
-                .map(|saved| saved.signal_types.clone())
-                .unwrap_or_default()
+            all.get(&key.0, &key.1).map(|saved| saved.signal_types.clone()).unwrap_or_default()
         };
         let recorded = types(&self.dashboards);
         self.dashboards.change(index, at, actor, text.into())?;
@@ -326,11 +306,8 @@ impl CatalogState {
         actor: String,
         view: stored::ViewChange,
     ) -> Result<Position, String> {
-        let save = Save {
-            key: (view.workspace, view.name),
-            expected: view.expected,
-            save: view.save,
-        };
+        let save =
+            Save { key: (view.workspace, view.name), expected: view.expected, save: view.save };
         self.views.change(index, at, actor, save)?;
         Ok(Keep)
     }
@@ -343,8 +320,7 @@ impl CatalogState {
         text: stored::DraftChange,
     ) -> Result<Position, String> {
         let affects_decisions = text.journey == crate::catalog::retention::HISTORY;
-        self.privacy_settings
-            .change(index, at, actor, text.into())?;
+        self.privacy_settings.change(index, at, actor, text.into())?;
         Ok(if affects_decisions { Advance } else { Keep })
     }
 
@@ -353,9 +329,7 @@ impl CatalogState {
         let old = self.hooks.get(&hook.workspace, &hook.name);
         let both = old.zip(hook.save.as_ref());
         if both.is_none_or(|(old, new)| old.generation == new.generation) {
-            self.cluster.decide(index, |entry| {
-                is_about(entry, HOOK, &hook.workspace, &hook.name)
-            });
+            self.cluster.decide(index, |entry| is_about(entry, HOOK, &hook.workspace, &hook.name));
         }
 
         if hook.save.is_none() {
@@ -385,8 +359,7 @@ impl CatalogState {
             if change.kind() == stored::workspace_change::Kind::Erased {
                 self.sending.remove(&workspace.name);
                 for stream in self.event_streams.of(&workspace.name) {
-                    self.suppression_feed
-                        .remove_while(&workspace.name, &stream.name, |_| true);
+                    self.suppression_feed.remove_while(&workspace.name, &stream.name, |_| true);
                 }
                 self.event_streams.remove_workspace(&workspace.name);
                 self.secrets.remove_workspace(&workspace.name);
@@ -429,21 +402,17 @@ impl CatalogState {
         actor: String,
         change: stored::EventStreamChange,
     ) -> Result<Position, String> {
-        let deleted = change
-            .save
-            .is_none()
-            .then(|| (change.workspace.clone(), change.name.clone()));
+        let deleted =
+            change.save.is_none().then(|| (change.workspace.clone(), change.name.clone()));
         self.event_streams.change(index, at, actor, change.into())?;
         if let Some((workspace, name)) = deleted {
-            self.suppression_feed
-                .remove_while(&workspace, &name, |_| true);
+            self.suppression_feed.remove_while(&workspace, &name, |_| true);
         }
         Ok(Advance)
     }
 
     fn advance_event_stream(&mut self, at: i64, change: stored::EventStreamAdvance) -> Position {
-        self.suppression_feed
-            .expire(&change.workspace, &change.name, at);
+        self.suppression_feed.expire(&change.workspace, &change.name, at);
         self.event_streams.advance(change);
         Keep
     }
@@ -462,28 +431,19 @@ impl CatalogState {
         actor: String,
         identity: stored::CatalogIdentity,
     ) -> Position {
-        let saved = stored::CatalogIdentity {
-            at,
-            actor,
-            ..identity
-        };
+        let saved = stored::CatalogIdentity { at, actor, ..identity };
         self.identities.insert(saved.workspace.clone(), saved);
         Advance
     }
 
     fn put_endpoint(&mut self, index: u64, e: stored::PutEndpoint) -> Position {
-        self.cluster.decide(index, |entry| {
-            is_about(entry, ENDPOINT, &e.workspace, &e.name)
-        });
-        self.endpoints
-            .insert((e.workspace.clone(), e.name.clone()), e);
+        self.cluster.decide(index, |entry| is_about(entry, ENDPOINT, &e.workspace, &e.name));
+        self.endpoints.insert((e.workspace.clone(), e.name.clone()), e);
         Advance
     }
 
     fn delete_endpoint(&mut self, index: u64, e: stored::DeleteEndpoint) -> Position {
-        self.cluster.decide(index, |entry| {
-            is_about(entry, ENDPOINT, &e.workspace, &e.name)
-        });
+        self.cluster.decide(index, |entry| is_about(entry, ENDPOINT, &e.workspace, &e.name));
         self.endpoints.remove(&(e.workspace, e.name));
         Advance
     }

@@ -29,11 +29,7 @@ pub(super) struct CatalogCut {
 
 impl CatalogCut {
     pub fn new(state: Arc<CatalogState>, history: Arc<Store>) -> CatalogCut {
-        CatalogCut {
-            state,
-            history,
-            chunks: None,
-        }
+        CatalogCut { state, history, chunks: None }
     }
 }
 
@@ -49,8 +45,7 @@ impl Cut for CatalogCut {
         };
         written
             .and_then(|()| {
-                self.history
-                    .expire_audit(None, crate::clock::confirmed().unwrap_or_default())
+                self.history.expire_audit(None, crate::clock::confirmed().unwrap_or_default())
             })
             .map_err(|e| e.to_string())
     }
@@ -73,9 +68,7 @@ pub(super) struct CheckpointReader(Option<CatalogDecoder>);
 impl CheckpointReader {
     /// Reads a chunk of a checkpoint. Each checkpoint holds the whole catalog, so its first chunk discards anything read earlier.
     pub fn push_chunk(&mut self, chunk: &[u8]) -> Result<(), String> {
-        let (&marker, rest) = chunk
-            .split_first()
-            .ok_or("a chunk of the catalog is empty")?;
+        let (&marker, rest) = chunk.split_first().ok_or("a chunk of the catalog is empty")?;
         if marker == 0 {
             self.0 = None;
         }

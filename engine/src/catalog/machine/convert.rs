@@ -104,11 +104,7 @@ impl CatalogState {
             sending: SendingPauses::from_stored(from.sending_pauses),
             entry_caps: EntryCaps::from_stored(from.entry_caps),
             workspaces: Workspaces::from_stored(from.workspaces, from.quota_usage),
-            identities: from
-                .identities
-                .into_iter()
-                .map(|i| (i.workspace.clone(), i))
-                .collect(),
+            identities: from.identities.into_iter().map(|i| (i.workspace.clone(), i)).collect(),
             repeats: from.repeats,
             restored_consent: from.restored_consent.map(Arc::new),
             audit: from.audit,

@@ -14,9 +14,7 @@ impl CatalogState {
     ) -> Result<(), String> {
         let key = (p.workspace.clone(), p.journey.clone());
         let taken = self.journeys.get(&key).and_then(|j| {
-            j.versions
-                .iter()
-                .find(|v| v.version == p.version && v.sha256 != p.sha256)
+            j.versions.iter().find(|v| v.version == p.version && v.sha256 != p.sha256)
         });
         if taken.is_some() {
             return Err(format!(
@@ -24,14 +22,14 @@ impl CatalogState {
                 p.version, p.journey
             ));
         }
-        let journey = self
-            .journeys
-            .entry((p.workspace.clone(), p.journey.clone()))
-            .or_insert_with(|| stored::CatalogJourney {
-                workspace: p.workspace,
-                journey: p.journey,
-                state: sojourn_proto::v1::JourneyState::Active as i32 as u32,
-                ..stored::CatalogJourney::default()
+        let journey =
+            self.journeys.entry((p.workspace.clone(), p.journey.clone())).or_insert_with(|| {
+                stored::CatalogJourney {
+                    workspace: p.workspace,
+                    journey: p.journey,
+                    state: sojourn_proto::v1::JourneyState::Active as i32 as u32,
+                    ..stored::CatalogJourney::default()
+                }
             });
         if std::mem::take(&mut journey.deleted) {
             journey.state = sojourn_proto::v1::JourneyState::Active as i32 as u32;

@@ -11,15 +11,10 @@ use sojourn_proto::v1::{BackupInfo, Suppression};
 #[test]
 fn erasures_know_the_location_of_the_last_backup_before_the_upgrade() {
     let backup = |place: &str| {
-        Change::Backup(BackupInfo {
-            place: place.to_owned(),
-            ..BackupInfo::default()
-        })
+        Change::Backup(BackupInfo { place: place.to_owned(), ..BackupInfo::default() })
     };
-    let entry = |change: Change| stored::CatalogChange {
-        change: Some(change),
-        ..Default::default()
-    };
+    let entry =
+        |change: Change| stored::CatalogChange { change: Some(change), ..Default::default() };
     let mut state = CatalogState::default();
     state.change(1, entry(backup("/before")));
     assert_eq!(state.erasures, Erasures::default());
@@ -88,9 +83,7 @@ fn stored_catalog(level: u32, entries: usize) -> stored::Catalog {
 
 fn decode(bytes: &[u8], size: usize) -> Result<CatalogParts, String> {
     let mut decoder = CatalogDecoder::default();
-    bytes
-        .chunks(size)
-        .try_for_each(|chunk| decoder.push(chunk))?;
+    bytes.chunks(size).try_for_each(|chunk| decoder.push(chunk))?;
     decoder.finish()
 }
 
@@ -118,10 +111,9 @@ fn replaced_and_removed_entries_leave_no_trace_in_the_encoding() {
     let bank = expected.suppressions.remove(0).entries;
     let shop = &mut expected.suppressions[0].entries;
     shop[0].note = "longer".repeat(30);
-    for (workspace, add, remove) in [
-        ("bank", Vec::new(), bank),
-        ("shop", shop[..1].to_vec(), shop.split_off(5)),
-    ] {
+    for (workspace, add, remove) in
+        [("bank", Vec::new(), bank), ("shop", shop[..1].to_vec(), shop.split_off(5))]
+    {
         parts.suppressions.change(stored::SuppressionChange {
             workspace: workspace.to_owned(),
             add,
@@ -139,11 +131,7 @@ fn replaced_and_removed_entries_leave_no_trace_in_the_encoding() {
 fn a_cut_is_restored_from_its_chunks_or_from_history() {
     let dir = tempfile::tempdir().unwrap();
     let history = Arc::new(Store::open(dir.path()).unwrap());
-    let at = Position {
-        term: 1,
-        node: 1,
-        index: 300,
-    };
+    let at = Position { term: 1, node: 1, index: 300 };
     for level in [8, 9] {
         let bytes = stored_catalog(level, 800).encode_to_vec();
         let machine = CatalogMachine::with(history.clone(), decode(&bytes, 999).unwrap());

@@ -7,27 +7,17 @@ use sojourn_proto::v1::{ChangeSinceBackup, RestoreInfo};
 fn save_hook(generation: u32) -> Change {
     Change::Hook(HookChange {
         name: "pay".into(),
-        save: Some(CatalogHook {
-            name: "pay".into(),
-            generation,
-            ..Default::default()
-        }),
+        save: Some(CatalogHook { name: "pay".into(), generation, ..Default::default() }),
         ..Default::default()
     })
 }
 
 fn hold(is_held: bool) -> Change {
-    Change::Sending(stored::SendingChange {
-        scope: "*".into(),
-        step: Some(Step::Hold(is_held)),
-    })
+    Change::Sending(stored::SendingChange { scope: "*".into(), step: Some(Step::Hold(is_held)) })
 }
 
 fn apply(state: &mut CatalogState, change: Change) {
-    let change = stored::CatalogChange {
-        change: Some(change),
-        ..Default::default()
-    };
+    let change = stored::CatalogChange { change: Some(change), ..Default::default() };
     assert_eq!(state.change(state.position + 1, change), None);
 }
 
@@ -64,21 +54,13 @@ fn without_a_hold_only_a_deleted_endpoint_keeps_waiting() {
 
 #[test]
 fn neither_a_release_nor_a_new_url_is_a_decision() {
-    let changes = vec![
-        hold(true),
-        Change::BeginRestored(true),
-        hold(false),
-        save_hook(1),
-    ];
+    let changes = vec![hold(true), Change::BeginRestored(true), hold(false), save_hook(1)];
     assert_eq!(waiting_after(changes), ["pay", "crm", "vendor"]);
 }
 
 #[test]
 fn saving_or_deleting_a_definition_decides_only_that_one() {
-    let put = Change::PutEndpoint(stored::PutEndpoint {
-        name: "crm".into(),
-        ..Default::default()
-    });
+    let put = Change::PutEndpoint(stored::PutEndpoint { name: "crm".into(), ..Default::default() });
     let delete = Change::DeleteEndpoint(stored::DeleteEndpoint {
         name: "vendor".into(),
         ..Default::default()

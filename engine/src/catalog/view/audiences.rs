@@ -61,17 +61,13 @@ fn heard(workspace: &WorkspaceView) -> BTreeSet<&str> {
     let versions = journeys.flat_map(|journey| journey.versions.values());
     let compiled = versions.filter_map(|v| v.compiled.as_ref().ok().filter(|_| !v.deleted));
     let notices = compiled.flat_map(|compiled| &compiled.listens);
-    notices
-        .filter_map(|kind| Some(notice_of(kind)?.0))
-        .collect()
+    notices.filter_map(|kind| Some(notice_of(kind)?.0)).collect()
 }
 
 fn date_entries(name: &str, workspace: &WorkspaceView, state: &CatalogState) -> DateEntries {
     let mut dated: Vec<(Arc<Compiled>, u64, Time)> = Vec::new();
     for journey in workspace.journeys.values().filter(|j| !j.deleted) {
-        let open = journey
-            .open_versions()
-            .filter_map(|v| v.compiled.as_ref().ok());
+        let open = journey.open_versions().filter_map(|v| v.compiled.as_ref().ok());
         for compiled in open.filter(|compiled| compiled.has_date_entries()) {
             if let Some(stored) = state.journeys.get(&(name.to_owned(), journey.name.clone())) {
                 dated.push((compiled.clone(), stored.live_position, Time(stored.live_at)));

@@ -15,9 +15,8 @@ pub(super) fn add(view: &mut View, state: &CatalogState, old: &View) {
     for broadcast in state.broadcasts.all() {
         let (workspace, name) = (&broadcast.workspace, journey_name(&broadcast.name));
         let to = view.workspaces.entry(workspace.clone()).or_default();
-        let earlier = old
-            .workspace(workspace)
-            .filter(|w| w.formats == to.formats && old.rules == view.rules);
+        let earlier =
+            old.workspace(workspace).filter(|w| w.formats == to.formats && old.rules == view.rules);
         let before = earlier.and_then(|w| w.journeys.get(&name));
         let record = earlier.and_then(|w| w.broadcasts.get(&broadcast.name));
         // Reuse the compiled journey only if its text is unchanged, since rescheduling a broadcast can rewrite it.
@@ -32,8 +31,7 @@ pub(super) fn add(view: &mut View, state: &CatalogState, old: &View) {
             }
         };
         to.insert(name, journey);
-        to.broadcasts
-            .insert(broadcast.name.clone(), broadcast.clone());
+        to.broadcasts.insert(broadcast.name.clone(), broadcast.clone());
     }
 }
 

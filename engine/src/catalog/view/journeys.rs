@@ -97,12 +97,7 @@ pub(super) fn compile(
     allowance::waived(|| Journey::compile(&version.text, &known))
         .map(|mut checked| {
             checked.compiled.base.corrected_from = state.corrected_from(version);
-            Arc::new(
-                checked
-                    .compiled
-                    .in_workspace(workspace)
-                    .with_console(console_url),
-            )
+            Arc::new(checked.compiled.in_workspace(workspace).with_console(console_url))
         })
         .map_err(|problems| {
             let first = problems.first().map(ToString::to_string);

@@ -143,10 +143,9 @@ impl Catalog for WorkspaceView {
         let view = self.journeys.get(journey)?;
         let (live, compiled) = (view.live, view.live()?.compiled.as_ref().ok()?);
         match view.rollout {
-            Some(v1::Rollout {
-                share,
-                previous_version,
-            }) if !is_in_share(&compiled.workspace, journey, live, customer, share) => {
+            Some(v1::Rollout { share, previous_version })
+                if !is_in_share(&compiled.workspace, journey, live, customer, share) =>
+            {
                 Some((previous_version, self.version(journey, previous_version)?))
             }
             _ => Some((live, compiled.clone())),
@@ -163,9 +162,7 @@ impl Catalog for WorkspaceView {
     }
 
     fn state(&self, journey: &str) -> JourneyState {
-        self.journeys
-            .get(journey)
-            .map_or(JourneyState::Active, |j| j.state)
+        self.journeys.get(journey).map_or(JourneyState::Active, |j| j.state)
     }
 
     fn may_start(&self, kind: &str) -> bool {
@@ -177,18 +174,12 @@ impl Catalog for WorkspaceView {
     }
 
     fn pause(&self, journey: &str) -> Pause {
-        self.journeys
-            .get(journey)
-            .map(|j| j.pause)
-            .unwrap_or_default()
+        self.journeys.get(journey).map(|j| j.pause).unwrap_or_default()
     }
 
     fn holds_timers(&self, journey: &str) -> bool {
         self.holds_timers
-            && matches!(
-                self.state(journey),
-                JourneyState::Active | JourneyState::Draining
-            )
+            && matches!(self.state(journey), JourneyState::Active | JourneyState::Draining)
     }
 
     fn looking_back(&self) -> Vec<String> {
@@ -207,10 +198,7 @@ impl Catalog for WorkspaceView {
         self.records_everything
             || self.index.records(kind)
             || self.paths.iter().any(|paths| paths.names(kind))
-            || self
-                .charted
-                .iter()
-                .any(|pattern| sojourn_paths::definition::fits(pattern, kind))
+            || self.charted.iter().any(|pattern| sojourn_paths::definition::fits(pattern, kind))
     }
 
     fn may_record(&self, kind: &str) -> bool {

@@ -23,17 +23,8 @@ fn compare(trust: &mut Trust, uptime: i64, clocks: &[i64], nodes: usize) -> Opti
     };
     let peers: Vec<Sample> = clocks[1..].iter().map(sample).collect();
     let majority = nodes / 2 + 1;
-    trust.compare(
-        now,
-        &peers,
-        Quorum {
-            start: majority,
-            change: majority,
-        },
-    );
-    trust
-        .is_confirmed()
-        .then(|| trust.offset() / 1_000_000 - BOOTED)
+    trust.compare(now, &peers, Quorum { start: majority, change: majority });
+    trust.is_confirmed().then(|| trust.offset() / 1_000_000 - BOOTED)
 }
 
 fn running() -> Trust {
@@ -67,19 +58,11 @@ fn a_jump_is_followed_only_if_a_majority_keeps_it() {
             .step_by(10)
             .map(|uptime| compare(&mut trust, uptime, &clocks, nodes))
             .collect();
-        assert_eq!(
-            [found[0], found[1], found[360]],
-            expected,
-            "{clocks:?} of {nodes}"
-        );
+        assert_eq!([found[0], found[1], found[360]], expected, "{clocks:?} of {nodes}");
 
         let corrected = vec![0; clocks.len()];
         compare(&mut trust, 4_000, &corrected, nodes);
-        assert_eq!(
-            compare(&mut trust, 4_010, &corrected, nodes),
-            Some(0),
-            "{clocks:?}"
-        );
+        assert_eq!(compare(&mut trust, 4_010, &corrected, nodes), Some(0), "{clocks:?}");
     }
 }
 
@@ -96,14 +79,8 @@ fn short_jumps_do_not_add_up() {
 #[test]
 fn startup_waits_if_the_clock_shows_an_unexpected_time() {
     let last_seen = |uptime: i64| {
-        let Reading {
-            system: time,
-            steady,
-        } = reading(uptime, 0);
-        Some(Remembered {
-            time,
-            steady: (uptime >= 0).then_some(steady),
-        })
+        let Reading { system: time, steady } = reading(uptime, 0);
+        Some(Remembered { time, steady: (uptime >= 0).then_some(steady) })
     };
     // `expected` is how far the node's time is ahead immediately and after ten seconds.
     for (remembered, uptime, clocks, nodes, expected) in [
@@ -143,10 +120,7 @@ fn a_sleep_counts_only_if_a_majority_has_slept() {
 #[test]
 fn a_single_node_follows_the_correction_of_a_wrong_boot() {
     for wrong in [30 * DAY, DAY, -20_000 * DAY] {
-        let remembered = Remembered {
-            time: reading(-600, 0).system,
-            steady: None,
-        };
+        let remembered = Remembered { time: reading(-600, 0).system, steady: None };
         let mut trust = Trust::new(reading(5, wrong), Some(remembered));
         let found = [(5, wrong), (15, wrong), (60, 0), (70, 0)]
             .map(|(uptime, clock)| compare(&mut trust, uptime, &[clock], 1));

@@ -47,10 +47,7 @@ pub struct Content {
 impl Content {
     /// Extracts the identifiers and addresses from `text`, which may be JSON or URL-encoded.
     pub fn of(workspace: &str, text: &str) -> Content {
-        let mut content = Content {
-            workspace: workspace.to_owned(),
-            ..Content::default()
-        };
+        let mut content = Content { workspace: workspace.to_owned(), ..Content::default() };
         content.add(text);
         content
     }
@@ -98,9 +95,7 @@ impl Content {
                     self.add_json([names[1], as_name(key)], value, levels);
                 }
             }
-            Json::Array(items) => items
-                .iter()
-                .for_each(|item| self.add_json(names, item, levels)),
+            Json::Array(items) => items.iter().for_each(|item| self.add_json(names, item, levels)),
             Json::String(text) => self.add_encoded(names, text, levels),
             Json::Number(number) => self.add_field(names, &number.to_string()),
             Json::Bool(_) | Json::Null => {}
@@ -116,16 +111,14 @@ impl Content {
             } else {
                 self.identifiers.insert(named);
                 if !text.contains(['@', '+', ' ']) {
-                    self.named
-                        .insert((Term::Name.of(workspace, &[name]), named));
+                    self.named.insert((Term::Name.of(workspace, &[name]), named));
                 }
                 if fields::is_person(&stem) && !fields::is_for_bystander(&stem) {
                     self.personal.insert(Term::Personal.of(workspace, &[text]));
                 }
             }
             if !text.contains(['@', '+', ' ']) {
-                self.stems
-                    .insert((Term::Stem.of(workspace, &[&stem]), named));
+                self.stems.insert((Term::Stem.of(workspace, &[&stem]), named));
             }
         }
         self.add_text(&format!("{outer}.{name}"), text);
@@ -138,25 +131,16 @@ impl Content {
         // An identifier can contain punctuation, as `auth0|5f7c` does.
         let phrases = text.split(|c: char| c.is_whitespace() || "\"<>,;=&?".contains(c));
         let phrases = phrases.map(|one| one.trim_matches(|c: char| !c.is_alphanumeric()));
-        for value in words
-            .chain(phrases)
-            .chain([whole])
-            .filter(|one| one.len() >= NOTABLE_BYTES)
-        {
+        for value in words.chain(phrases).chain([whole]).filter(|one| one.len() >= NOTABLE_BYTES) {
             self.loose.insert(Term::Loose.of(&self.workspace, &[value]));
             if is_unique(value) && !*is_bystander {
-                self.identifiers
-                    .insert(Term::Unique.of(&self.workspace, &[value]));
+                self.identifiers.insert(Term::Unique.of(&self.workspace, &[value]));
             }
         }
         if !text.contains('@') && !has_enough_digits(&text) {
             return;
         }
-        let relation = if *is_bystander {
-            Match::Bystander
-        } else {
-            Match::Address
-        };
+        let relation = if *is_bystander { Match::Bystander } else { Match::Address };
         let is_staff = fields::holder(name) == Holder::Staff;
         for address in Field::identifier(name, whole).addresses() {
             let is_evident = !is_staff && !address.contains('@');
@@ -233,14 +217,8 @@ fn numbers(text: &str) -> Vec<String> {
     let mut found = Vec::new();
     for run in runs.map(str::trim).filter(|run| has_enough_digits(run)) {
         let spaces = run.match_indices(' ').map(|(at, _)| at).take(PHONE_GROUPS);
-        let phones = spaces
-            .chain([run.len()])
-            .filter_map(|end| Phone::read(&run[..end]));
-        found.extend(
-            phones
-                .map(|phone| phone.to_string())
-                .filter(|one| is_unique(one)),
-        );
+        let phones = spaces.chain([run.len()]).filter_map(|end| Phone::read(&run[..end]));
+        found.extend(phones.map(|phone| phone.to_string()).filter(|one| is_unique(one)));
     }
     found
 }

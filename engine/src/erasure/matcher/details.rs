@@ -23,10 +23,9 @@ impl Details {
 
     pub(super) fn to_wire(&self) -> Vec<v1::Identifier> {
         let pairs = self.0.iter().flat_map(|(kind, values)| {
-            values.iter().map(move |value| v1::Identifier {
-                name: kind.clone(),
-                value: value.clone(),
-            })
+            values
+                .iter()
+                .map(move |value| v1::Identifier { name: kind.clone(), value: value.clone() })
         });
         pairs.collect()
     }

@@ -63,15 +63,12 @@ impl Member<'_> {
             return self.conflict(named, all);
         }
         let others = || all.iter().filter(|other| other.key != self.key);
-        others()
-            .find_map(|other| self.conflict(other, all))
-            .or_else(|| {
-                // Two keys with the same name mean two people if that name identifies a person, like a member ID but unlike
-                // an order ID.
-                let name = &self.key.name;
-                (has_lost_one
-                    || (self.is_person() && others().any(|other| other.key.name == *name)))
+        others().find_map(|other| self.conflict(other, all)).or_else(|| {
+            // Two keys with the same name mean two people if that name identifies a person, like a member ID but unlike
+            // an order ID.
+            let name = &self.key.name;
+            (has_lost_one || (self.is_person() && others().any(|other| other.key.name == *name)))
                 .then(|| "separate customers share it".to_owned())
-            })
+        })
     }
 }

@@ -41,14 +41,10 @@ pub struct Wanted<'a> {
 
 impl<'a> Wanted<'a> {
     pub fn new(definitions: Definitions<'a>, identifier: &'a Identifier) -> Wanted<'a> {
-        let Definitions {
-            workspace, state, ..
-        } = definitions;
+        let Definitions { workspace, state, .. } = definitions;
         let address =
             address_of(identifier).and_then(|one| state.listed_form(workspace, &one).ok());
-        let forms = address
-            .iter()
-            .flat_map(|one| state.matching_forms(workspace, one));
+        let forms = address.iter().flat_map(|one| state.matching_forms(workspace, one));
         let mut person = Person::new(workspace);
         person.add_identifier(identifier);
         if let Some(address) = &address {
@@ -75,51 +71,33 @@ impl<'a> Wanted<'a> {
         record: &CustomerState,
     ) -> Result<Option<Carrier>, ReadError> {
         let customer = &*record.customer;
-        let mut verdict = fields::of(customer)
-            .filter_map(|field| self.judge(customer, &field))
-            .min();
+        let mut verdict =
+            fields::of(customer).filter_map(|field| self.judge(customer, &field)).min();
         if customer.owns(self.identifier) {
-            verdict = Some((
-                RecordMatch::Key,
-                format!("identifier {}", self.identifier.name),
-            ));
+            verdict = Some((RecordMatch::Key, format!("identifier {}", self.identifier.name)));
         }
         let is_hinted = self.is_in_history(replica, hash, record)?;
         if verdict.is_none() && !is_hinted {
             return Ok(None);
         }
         let (mut book, mut since) = (AddressBook::new(self.definitions, customer), record.last_at);
-        if verdict
-            .as_ref()
-            .is_none_or(|(how, _)| *how != RecordMatch::Key)
-        {
+        if verdict.as_ref().is_none_or(|(how, _)| *how != RecordMatch::Key) {
             each_decision(replica, hash, record, |decision| {
                 since = since.min(decision.at);
                 book.add(decision);
             })?;
         }
-        if verdict
-            .as_ref()
-            .is_none_or(|(how, _)| *how == RecordMatch::Mention)
-        {
-            let known = book
-                .addresses()
-                .into_iter()
-                .find(|one| self.compare(one).is_some());
+        if verdict.as_ref().is_none_or(|(how, _)| *how == RecordMatch::Mention) {
+            let known = book.addresses().into_iter().find(|one| self.compare(one).is_some());
             let earlier = known.map(|address| match book.is_recipient(&address) {
                 true => "a message was addressed to it",
                 false => "an earlier address",
             });
-            verdict = earlier
-                .map(|why| (RecordMatch::Possible, why.to_owned()))
-                .or(verdict);
+            verdict = earlier.map(|why| (RecordMatch::Possible, why.to_owned())).or(verdict);
         }
         if verdict.is_none() {
             let is_email = self.identifier.value.contains('@');
-            let has_another = book
-                .addresses()
-                .iter()
-                .any(|one| one.contains('@') == is_email);
+            let has_another = book.addresses().iter().any(|one| one.contains('@') == is_email);
             verdict = self.judge_signals(replica, hash, record, has_another)?;
         }
         Ok(verdict.map(|(relation, why)| Carrier {
@@ -138,10 +116,8 @@ impl<'a> Wanted<'a> {
 
     /// Whether a signal has the address anywhere, even in a key or a URL.
     fn is_mentioned_in(&self, signal: &v1::Signal) -> bool {
-        let mut content = Content::of(
-            self.definitions.workspace,
-            &String::from_utf8_lossy(&signal.data),
-        );
+        let mut content =
+            Content::of(self.definitions.workspace, &String::from_utf8_lossy(&signal.data));
         content.add(&String::from_utf8_lossy(&signal.attributes));
         self.person.find_in(&content).is_some()
     }
@@ -171,11 +147,7 @@ impl<'a> Wanted<'a> {
                 && !self.is_linked(&one.name)
                 && address_of(one).is_none()
         };
-        let rivals = customer
-            .links
-            .conflicts
-            .iter()
-            .map(|conflict| &conflict.owner);
+        let rivals = customer.links.conflicts.iter().map(|conflict| &conflict.owner);
         CarrierIdentity {
             owned: customer.owned().map(identifier_to).collect(),
             stronger: customer
@@ -184,10 +156,7 @@ impl<'a> Wanted<'a> {
                 .filter(|one| is_stronger(one) || is_personal(one))
                 .map(identifier_to)
                 .collect(),
-            apart: rivals
-                .chain(&customer.links.separated)
-                .map(identifier_to)
-                .collect(),
+            apart: rivals.chain(&customer.links.separated).map(identifier_to).collect(),
             is_keyed_by_address,
         }
     }
@@ -207,29 +176,20 @@ impl<'a> Wanted<'a> {
     }
 
     fn is_linked(&self, name: &str) -> bool {
-        self.identity()
-            .is_some_and(|settings| settings.rank(name).is_some())
+        self.identity().is_some_and(|settings| settings.rank(name).is_some())
     }
 
     fn compare(&self, address: &str) -> Option<Likeness> {
-        let wanted = self
-            .address
-            .as_deref()
-            .filter(|_| self.forms.contains(address))?;
-        let listed = self
-            .definitions
-            .state
-            .listed_form(self.definitions.workspace, address)
-            .ok()?;
+        let wanted = self.address.as_deref().filter(|_| self.forms.contains(address))?;
+        let listed =
+            self.definitions.state.listed_form(self.definitions.workspace, address).ok()?;
         if listed.starts_with('+') && wanted.starts_with('+') {
             return self.forms.contains(&listed).then_some(Likeness::Same);
         }
-        Some(
-            match listed.trim_start_matches('+') == wanted.trim_start_matches('+') {
-                true => Likeness::Same,
-                false => Likeness::SameNationally,
-            },
-        )
+        Some(match listed.trim_start_matches('+') == wanted.trim_start_matches('+') {
+            true => Likeness::Same,
+            false => Likeness::SameNationally,
+        })
     }
 
     fn find_in(&self, field: &Field) -> Option<Likeness> {
@@ -241,20 +201,14 @@ impl<'a> Wanted<'a> {
         if field.text.is_ascii() && !hint.is_match(field.text.as_bytes()) {
             return None;
         }
-        field
-            .addresses()
-            .iter()
-            .filter_map(|one| self.compare(one))
-            .min()
+        field.addresses().iter().filter_map(|one| self.compare(one)).min()
     }
 
     fn judge(&self, customer: &Customer, field: &Field) -> Option<Verdict> {
         use RecordMatch::{Mention, Own, Possible};
         let likeness = self.find_in(field)?;
         let (name, holder) = (field.name.as_str(), fields::holder(&field.name));
-        let is_owned = customer
-            .owned()
-            .any(|one| one.name == name && one.value == field.text);
+        let is_owned = customer.owned().any(|one| one.name == name && one.value == field.text);
         let is_free_text =
             holder == Holder::Unknown && self.address.is_some() && normalize(&field.text).is_err();
         let is_replaced = ADDRESSES.contains(&name)
@@ -344,11 +298,7 @@ impl<'a> Wanted<'a> {
         let mut details = Details::default();
         let mut addresses = Vec::new();
         for name in ADDRESSES {
-            addresses.extend(
-                customer
-                    .address(name)
-                    .and_then(|text| normalize(&text).ok()),
-            );
+            addresses.extend(customer.address(name).and_then(|text| normalize(&text).ok()));
         }
         addresses.extend(customer.owned().filter_map(address_of));
         // Secondary addresses such as `work_email` are often shared, so use them only if the
@@ -365,9 +315,7 @@ impl<'a> Wanted<'a> {
             }
         }
         for address in &addresses {
-            let value = self
-                .compare(address)
-                .map_or(stable_part(address), |_| WANTED);
+            let value = self.compare(address).map_or(stable_part(address), |_| WANTED);
             details.add(kind_of(address), value);
         }
         if self.is_linked(&customer.key.name) && address_of(&customer.key).is_none() {
@@ -378,11 +326,7 @@ impl<'a> Wanted<'a> {
 }
 
 fn kind_of(address: &str) -> &'static str {
-    if address.contains('@') {
-        "email"
-    } else {
-        "phone"
-    }
+    if address.contains('@') { "email" } else { "phone" }
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

@@ -170,10 +170,7 @@ mod tests {
     fn there(db: &Db) -> Result<Vec<String>> {
         let space = db.space("some", Default::default)?;
         let text = |key: &[u8]| String::from_utf8_lossy(key).into_owned();
-        space
-            .iter()
-            .map(|row| row.map(|(key, _)| text(&key)))
-            .collect()
+        space.iter().map(|row| row.map(|(key, _)| text(&key))).collect()
     }
 
     #[test]

@@ -25,17 +25,10 @@ fn hash(index: u64) -> u128 {
 
 /// Writes one signal per log index.
 fn checkpoint(store: &Store, day: u32, indexes: Range<u64>) {
-    let mark = stored::HistoryMark {
-        up_to: indexes.end - 1,
-        ..Default::default()
-    };
+    let mark = stored::HistoryMark { up_to: indexes.end - 1, ..Default::default() };
     let mut waiting = Waiting::default();
     for index in indexes {
-        let record = Record {
-            index,
-            sub: 0,
-            bytes: "a decision".into(),
-        };
+        let record = Record { index, sub: 0, bytes: "a decision".into() };
         waiting.push(index % 64, record, Some(hash(index)));
     }
     let written = store.write(SHARD, day, &waiting.take(), &mark);
@@ -51,8 +44,7 @@ fn assert_all_found(store: &Store, indexes: Range<u64>) {
 /// Looks up enough new IDs to count as busy, and returns how many of them the filter rules out.
 fn new_ids_ruled_out(store: &Store) -> usize {
     let new = (0..BUSY_LOOKUPS as u64).map(|n| hash(u64::MAX - n));
-    new.filter(|hash| store.receipt_filters.rules_out(SHARD, *hash))
-        .count()
+    new.filter(|hash| store.receipt_filters.rules_out(SHARD, *hash)).count()
 }
 
 #[test]

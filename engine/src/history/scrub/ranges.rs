@@ -93,19 +93,12 @@ impl Ranges<'_> {
         let overlaps = |other: &&Table| other.metadata.key_range.overlaps_with_key_range(keys);
         let overlapping = Vec::from_iter(tables.iter().filter(overlaps));
         let newest = |key: &Slice| {
-            let mut holders = overlapping
-                .iter()
-                .filter(|t| t.metadata.key_range.contains_key(key));
-            holders
-                .find_map(|t| t.range(key.clone()..=key.clone()).next())
-                .transpose()
+            let mut holders = overlapping.iter().filter(|t| t.metadata.key_range.contains_key(key));
+            holders.find_map(|t| t.range(key.clone()..=key.clone()).next()).transpose()
         };
         let read = self.scrub.store.faults.reading(DOING, || {
             let mut found = Vec::<InternalValue>::new();
-            for prefix in self
-                .prefixes
-                .range(prefix_of(keys.min())..=prefix_of(keys.max()))
-            {
+            for prefix in self.prefixes.range(prefix_of(keys.min())..=prefix_of(keys.max())) {
                 for row in table.range(Slice::from(prefix.as_slice())..) {
                     let row = row?;
                     if !row.key.user_key.starts_with(prefix) {
@@ -153,9 +146,7 @@ impl Ranges<'_> {
                 self.shift(0, level - 1)?;
                 let mut ratios = vec![1.0; usize::from(level - highest - 2)];
                 ratios.extend([NO_CAPACITY, UNLIMITED]);
-                strategy
-                    .with_table_target_size(TABLE_BYTES)
-                    .with_level_ratio_policy(ratios)
+                strategy.with_table_target_size(TABLE_BYTES).with_level_ratio_policy(ratios)
             }
         })?;
         parked.map_or(Ok(()), |parked| self.shift(parked, 0))?;
@@ -182,10 +173,7 @@ impl Ranges<'_> {
     /// Moves the levels below level 0 as far down as they go, and returns the highest.
     fn close_gaps(&self) -> Result<u8, String> {
         let mut top = LAST_LEVEL + 1;
-        for level in (1..=LAST_LEVEL)
-            .rev()
-            .filter(|level| self.bytes(*level) > 0)
-        {
+        for level in (1..=LAST_LEVEL).rev().filter(|level| self.bytes(*level) > 0) {
             top -= 1;
             if level != top {
                 self.shift(level, top)?;
@@ -198,10 +186,7 @@ impl Ranges<'_> {
     /// fjall treats moved tables as one sorted run.
     fn shift(&self, from: u8, to: u8) -> Result<(), String> {
         let version = self.space.tree.current_version();
-        match version
-            .level(from.into())
-            .is_some_and(|level| level.is_disjoint())
-        {
+        match version.level(from.into()).is_some_and(|level| level.is_disjoint()) {
             true => self.run(MoveDown(from, to)),
             false => self.merge(from, to),
         }
@@ -214,8 +199,7 @@ impl Ranges<'_> {
 
     fn run(&self, strategy: impl CompactionStrategy + 'static) -> Result<(), String> {
         let (tree, watermark) = (&self.space.tree, self.scrub.watermark());
-        self.scrub
-            .write(|| Ok(tree.compact(Arc::new(strategy), watermark)?))
+        self.scrub.write(|| Ok(tree.compact(Arc::new(strategy), watermark)?))
     }
 
     fn bytes(&self, level: u8) -> u64 {
@@ -225,9 +209,7 @@ impl Ranges<'_> {
 
     fn level_of(&self, id: u64) -> Option<u8> {
         let version = self.space.tree.current_version();
-        let found = version
-            .iter_levels()
-            .position(|level| level.list_ids().contains(&id));
+        let found = version.iter_levels().position(|level| level.list_ids().contains(&id));
         found.map(|level| level as u8)
     }
 }

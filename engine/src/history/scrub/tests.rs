@@ -19,8 +19,7 @@ fn key(n: u64) -> Vec<u8> {
 fn secrets(space: &Keyspace) -> usize {
     let version = space.tree.current_version();
     let rows = version.iter_tables().flat_map(|table| table.iter());
-    rows.filter(|row| row.as_ref().expect("a row").value.starts_with(SECRET))
-        .count()
+    rows.filter(|row| row.as_ref().expect("a row").value.starts_with(SECRET)).count()
 }
 
 /// The table files that contain a secret, including those that fjall no longer uses.
@@ -99,11 +98,7 @@ fn compacting_by_ranges_removes_old_rows_in_small_steps_while_flushes_continue()
     assert!(old_files.len() >= levels.len());
 
     let scrub = start(&store)?;
-    let mut ranges = ranges::Ranges {
-        scrub: &scrub,
-        space: &space,
-        prefixes: BTreeSet::new(),
-    };
+    let mut ranges = ranges::Ranges { scrub: &scrub, space: &space, prefixes: BTreeSet::new() };
     ranges.add_where(&|value| value.starts_with(SECRET))?;
     let mut flushed_midway = false;
     std::thread::scope(|scope| {
@@ -119,11 +114,7 @@ fn compacting_by_ranges_removes_old_rows_in_small_steps_while_flushes_continue()
     assert!(flushed_midway, "the old tables were replaced all at once");
     assert_eq!(secrets(&space), 0);
     let upper = (1..4).filter_map(|level| space.tree.level_table_count(level));
-    assert_eq!(
-        upper.sum::<usize>(),
-        0,
-        "deletions would stay in the upper levels"
-    );
+    assert_eq!(upper.sum::<usize>(), 0, "deletions would stay in the upper levels");
 
     scrub.delete_replaced(&space)?;
     assert!(!old_files.iter().any(|file| file.exists()));
@@ -156,24 +147,16 @@ fn only_the_table_with_an_old_row_is_rewritten() -> TestResult {
         space.tree.compact(Arc::new(PullDown(0, newest)), 0)?;
         let versions = || -> usize {
             let (version, key) = (space.tree.current_version(), Slice::from(key(row)));
-            let rows = version
-                .iter_tables()
-                .flat_map(|table| table.range(key.clone()..=key.clone()));
-            rows.flatten()
-                .filter(|row| row.value.starts_with(SECRET))
-                .count()
+            let rows =
+                version.iter_tables().flat_map(|table| table.range(key.clone()..=key.clone()));
+            rows.flatten().filter(|row| row.value.starts_with(SECRET)).count()
         };
         assert!(versions() > 0);
         let scrub = start(&store)?;
         scrub.delete_replaced(&space)?;
         let before = files(&space.path().join("tables"), |_| true)?;
         let prefixes = BTreeSet::from([ranges::prefix_of(&key(row))]);
-        ranges::Ranges {
-            scrub: &scrub,
-            space: &space,
-            prefixes,
-        }
-        .compact()?;
+        ranges::Ranges { scrub: &scrub, space: &space, prefixes }.compact()?;
         assert_eq!(versions(), 0);
         assert_eq!(before.iter().filter(|file| !file.exists()).count(), 1);
         has_rows(&store, &expected)?;

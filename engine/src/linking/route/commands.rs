@@ -25,10 +25,7 @@ impl Router<'_> {
         let Some(strongest) = identifiers.first() else {
             return Err(Failure::Refused("there is no identifier to link".into()));
         };
-        let freeze = stored::Freeze {
-            cause: Some(cause_to(cause)),
-            ..Default::default()
-        };
+        let freeze = stored::Freeze { cause: Some(cause_to(cause)), ..Default::default() };
         let conflicts = self.connect(settings, identifiers, &freeze).await?;
         loop {
             let key = self.resolve(strongest).await?.customer.key.clone();

@@ -38,11 +38,7 @@ pub(super) async fn run(shard: &Shard) {
             // This cannot fail, because the context holds the sender.
             let _ = catalog.changed().await;
         } else if let Err(error) = sweep(shard, Arc::new(wanted), from).await {
-            tracing::warn!(
-                shard = shard.number,
-                error,
-                "the audience sweep will be retried"
-            );
+            tracing::warn!(shard = shard.number, error, "the audience sweep will be retried");
             tokio::time::sleep(PAUSE * 4).await;
         }
     }
@@ -141,9 +137,7 @@ async fn commit(shard: &Shard, wanted: &Wanted, next: Option<u64>) -> Result<(),
         };
         (workspace.clone(), sweep)
     });
-    let entry = stored::CatalogAt {
-        audience_sweeps: sweeps.collect(),
-        ..stored::CatalogAt::default()
-    };
+    let entry =
+        stored::CatalogAt { audience_sweeps: sweeps.collect(), ..stored::CatalogAt::default() };
     proposer::commit(&shard.group, entry).await
 }

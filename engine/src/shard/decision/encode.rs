@@ -96,14 +96,7 @@ fn write_id(out: &mut Writer, id: &DecisionId) {
 }
 
 fn write_part(out: &mut Writer, part: &DecisionPart, decided_at: Time) {
-    let DecisionPart {
-        journey,
-        instance,
-        run,
-        origin,
-        events,
-        fate,
-    } = part;
+    let DecisionPart { journey, instance, run, origin, events, fate } = part;
     out.bytes(1, journey.as_bytes());
     if let Some(instance) = instance {
         out.present_bytes(2, instance.as_bytes());
@@ -134,15 +127,8 @@ fn write_part(out: &mut Writer, part: &DecisionPart, decided_at: Time) {
 }
 
 fn write_counted(out: &mut Writer, counted: &Counted) {
-    let Counted {
-        engagement,
-        hourly,
-        sends,
-        streamed,
-        by_event_time,
-        manual_skips,
-        subscribed,
-    } = counted;
+    let Counted { engagement, hourly, sends, streamed, by_event_time, manual_skips, subscribed } =
+        counted;
     if let Some(engagement) = engagement {
         out.message(1, &engagement_to(engagement));
     }
@@ -166,26 +152,12 @@ mod tests {
 
     /// A decision with every field set, whose signal has `size` bytes of data.
     fn full(size: usize) -> stored::Decision {
-        let id = |counter| stored::DecisionId {
-            term: 1,
-            node: u64::MAX,
-            epoch: 3,
-            counter,
-        };
-        let customer = v1::Identifier {
-            name: "email".into(),
-            value: "ann@example.org".into(),
-        };
-        let signal = v1::Signal {
-            id: "1".into(),
-            data: vec![b' '; size].into(),
-            ..Default::default()
-        };
+        let id = |counter| stored::DecisionId { term: 1, node: u64::MAX, epoch: 3, counter };
+        let customer = v1::Identifier { name: "email".into(), value: "ann@example.org".into() };
+        let signal =
+            v1::Signal { id: "1".into(), data: vec![b' '; size].into(), ..Default::default() };
         let acted = v1::event::Acted { place: "p".into() };
-        let event = v1::Event {
-            what: Some(v1::event::What::Acted(acted)),
-            ..Default::default()
-        };
+        let event = v1::Event { what: Some(v1::event::What::Acted(acted)), ..Default::default() };
         let unmatched = v1::Event {
             what: Some(v1::event::What::Unmatched(v1::event::Unmatched {
                 r#type: "web.viewed".into(),
@@ -200,10 +172,7 @@ mod tests {
             events: vec![event, unmatched],
             fate: Some(fate_to(sojourn_journey::receipt::Fate::Ended)),
             at: Some(0),
-            origin: Some(stored::Origin {
-                key: Some(customer.clone()),
-                run: 1,
-            }),
+            origin: Some(stored::Origin { key: Some(customer.clone()), run: 1 }),
         };
         stored::Decision {
             id: Some(id(5)),
@@ -212,9 +181,7 @@ mod tests {
             customer: Some(customer.clone()),
             at: 1_700_000_000_000_000,
             occurred: -1,
-            cause: Some(stored::Cause {
-                cause: Some(Cause::Signal(signal)),
-            }),
+            cause: Some(stored::Cause { cause: Some(Cause::Signal(signal)) }),
             change: Some(stored::CustomerChange {
                 identifiers: vec![customer],
                 ..Default::default()
@@ -227,10 +194,7 @@ mod tests {
             returned: vec![1; size].into(),
             traced: true,
             counted: Some(stored::Counted {
-                engagement: Some(stored::Engagement {
-                    opened: true,
-                    ..Default::default()
-                }),
+                engagement: Some(stored::Engagement { opened: true, ..Default::default() }),
                 hourly: true,
                 sends: Some(stored::Sends::default()),
                 streamed: true,
@@ -246,9 +210,7 @@ mod tests {
         let bare = stored::Decision {
             id: Some(stored::DecisionId::default()),
             customer: Some(v1::Identifier::default()),
-            cause: Some(stored::Cause {
-                cause: Some(Cause::Leave(stored::LeaveCause::default())),
-            }),
+            cause: Some(stored::Cause { cause: Some(Cause::Leave(stored::LeaveCause::default())) }),
             ..Default::default()
         };
         // At these sizes, the length of a nested message needs one more byte.

@@ -5,9 +5,8 @@ use sojourn_journey::action_kind::ActionKind;
 use sojourn_journey::time::{Span, Time};
 
 /// The upper bounds of the buckets of [`Lateness`], in seconds.
-pub const LATENESS_BUCKETS: [f64; 12] = [
-    0.01, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 10.0, 30.0, 60.0, 300.0, 3_600.0,
-];
+pub const LATENESS_BUCKETS: [f64; 12] =
+    [0.01, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 10.0, 30.0, 60.0, 300.0, 3_600.0];
 
 /// A histogram of the time from when a timer was due until its result was committed.
 #[derive(Clone, Debug, Default)]

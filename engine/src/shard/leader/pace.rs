@@ -24,10 +24,7 @@ impl Pace {
     /// Starts at the maximum limit.
     pub fn new(in_flight: Arc<InFlight>) -> Pace {
         in_flight.set_limit(IN_FLIGHT_SHARD);
-        Pace {
-            in_flight,
-            limit: IN_FLIGHT_SHARD,
-        }
+        Pace { in_flight, limit: IN_FLIGHT_SHARD }
     }
 
     /// The number of external requests in flight in the shard.
@@ -61,10 +58,8 @@ mod tests {
         for _ in 0..100 {
             pace.entry(SLOW * 2);
         }
-        let (node, customers): (Arc<InFlight>, Vec<Arc<InFlight>>) = (
-            Arc::default(),
-            (0..=LEAST).map(|_| Arc::default()).collect(),
-        );
+        let (node, customers): (Arc<InFlight>, Vec<Arc<InFlight>>) =
+            (Arc::default(), (0..=LEAST).map(|_| Arc::default()).collect());
         let mut permits: Vec<Permit> = Vec::new();
         for (n, customer) in customers.iter().enumerate() {
             match Permit::take(&node, &in_flight, customer) {

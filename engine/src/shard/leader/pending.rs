@@ -76,10 +76,7 @@ struct Waiters {
 
 impl Waiters {
     fn insert(&mut self, id: DecisionId, id_hash: Option<u128>, waiter: Waiter) {
-        self.by_hash
-            .entry(waiter.hash)
-            .or_default()
-            .push((id, id_hash));
+        self.by_hash.entry(waiter.hash).or_default().push((id, id_hash));
         self.by_id.insert(id, waiter);
     }
 
@@ -262,10 +259,7 @@ impl Pending {
             ids.partition(|id| waiters.by_id[id].proposed);
         // Sort the IDs so that simulations are reproducible.
         waiting.sort_unstable();
-        let orphans: Vec<Waiter> = waiting
-            .iter()
-            .filter_map(|id| waiters.remove(*id))
-            .collect();
+        let orphans: Vec<Waiter> = waiting.iter().filter_map(|id| waiters.remove(*id)).collect();
         drop(waiters);
         for request in orphans.into_iter().flat_map(Waiter::all) {
             request.reply(Reply::NotOwner);
@@ -356,10 +350,7 @@ mod tests {
         (term, node, counter): (u64, u64, u64),
     ) -> oneshot::Receiver<Reply> {
         let (tx, reply) = oneshot::channel();
-        let key = Identifier {
-            name: "id".into(),
-            value: counter.to_string(),
-        };
+        let key = Identifier { name: "id".into(), value: counter.to_string() };
         let request = Request {
             customer: CustomerKey::new("default", key),
             input: Arc::new(Input::Evict),
@@ -368,12 +359,7 @@ mod tests {
             decided: false,
         };
         let epoch = 7;
-        let id = DecisionId {
-            term,
-            node,
-            epoch,
-            counter,
-        };
+        let id = DecisionId { term, node, epoch, counter };
         pending.wait(id, None, request);
         pending.mark_proposed(&[id]);
         reply

@@ -106,13 +106,7 @@ pub async fn run(
         });
         let audit = audit.collect();
         let encoded = batch.iter_mut().map(|p| std::mem::take(&mut p.bytes));
-        let message = stored::Decisions {
-            audit,
-            decisions: encoded.collect(),
-            node,
-            epoch,
-            entry,
-        };
+        let message = stored::Decisions { audit, decisions: encoded.collect(), node, epoch, entry };
         let decisions: Vec<Arc<Decision>> = batch.into_iter().map(|p| p.decision).collect();
         let hashes: Vec<(u64, DecisionId)> = decisions.iter().map(|d| (d.hash, d.id)).collect();
         pending.entries.lock().insert((epoch, entry), decisions);

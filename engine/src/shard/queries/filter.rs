@@ -85,8 +85,7 @@ impl Times {
 
     /// When the execution ended, either by the event time of the signal that ended it or as recorded.
     pub fn ended_by(&self, event_time: bool) -> Option<i64> {
-        self.ended()
-            .map(|recorded| if event_time { self.exited } else { recorded })
+        self.ended().map(|recorded| if event_time { self.exited } else { recorded })
     }
 
     /// When the execution's end was recorded.
@@ -132,10 +131,7 @@ impl Criteria {
     pub fn times(&self, times: &Times) -> bool {
         within(&self.wire.started, Some(times.started))
             && within(&self.wire.entered, Some(times.entered))
-            && within(
-                &self.wire.ended,
-                times.ended_by(self.wire.ended_by_event_time),
-            )
+            && within(&self.wire.ended, times.ended_by(self.wire.ended_by_event_time))
             && within(&self.wire.due, times.due())
     }
 

@@ -35,8 +35,7 @@ impl Journals {
 
     /// Drops the journals that nobody has read for a long time.
     pub fn expire(&mut self, now: Instant) {
-        self.0
-            .retain(|_, journal| now < journal.read_at + JOURNAL_IDLE);
+        self.0.retain(|_, journal| now < journal.read_at + JOURNAL_IDLE);
     }
 
     /// Returns a workspace's journal, starting one if necessary.

@@ -72,11 +72,9 @@ fn lost(replica: &impl Replica, lost: ReadError) -> ReadError {
     };
     let shard = replica.shard();
     match replica.history().reach(shard) {
-        Ok(history) if history > applied || history < restored => ReadError::Behind {
-            shard,
-            applied,
-            history,
-        },
+        Ok(history) if history > applied || history < restored => {
+            ReadError::Behind { shard, applied, history }
+        }
         Ok(_) => lost,
         Err(damaged) => damaged.into(),
     }
@@ -93,10 +91,7 @@ pub fn bucket(
     for _ in 0..3 {
         let (slot, waiting) = {
             let state = replica.state().lock();
-            (
-                state.buckets.get(&hash).cloned(),
-                state.waiting.evicted_of(hash),
-            )
+            (state.buckets.get(&hash).cloned(), state.waiting.evicted_of(hash))
         };
         let chain = match slot {
             None => return Ok((Arc::default(), None)),
@@ -169,20 +164,12 @@ pub fn first_answer(
     };
     for decision in decisions_at(replica, customer, index)? {
         if decision.id_hash == Some(id) {
-            return Ok(Some(Found {
-                content: decision.content,
-                decision,
-                index,
-            }));
+            return Ok(Some(Found { content: decision.content, decision, index }));
         }
     }
     // The record has expired, so treat the input as new. Receipts expire a whole day at a time, and
     // can outlive their records if the retention period is short.
-    if bucket(replica, customer)?
-        .0
-        .first()
-        .is_some_and(|known| index < known.complete_from())
-    {
+    if bucket(replica, customer)?.0.first().is_some_and(|known| index < known.complete_from()) {
         return Ok(None);
     }
     // This is certainly a duplicate, but its result is lost. Failing is safer than processing it twice.
@@ -237,12 +224,7 @@ pub fn records_while(
     let (applied, from, waiting, trim) = {
         let state = replica.state().lock();
         let from = from.max(state.waiting.erased_before(customer));
-        (
-            state.applied,
-            from,
-            state.waiting.records(customer),
-            state.waiting.trim_of(customer),
-        )
+        (state.applied, from, state.waiting.records(customer), state.waiting.trim_of(customer))
     };
     let mut f = |record: Record| -> Result<bool, ReadError> {
         match &trim {
@@ -301,11 +283,7 @@ pub fn ended(
     let (applied, deleted, waiting) = {
         let state = replica.state().lock();
         let waiting = &state.waiting;
-        (
-            state.applied,
-            waiting.deletions(&(from.0..=to.0)),
-            waiting.ended_of(from, to),
-        )
+        (state.applied, waiting.deletions(&(from.0..=to.0)), waiting.ended_of(from, to))
     };
     let is_wanted = |customer: u64, index: u64| {
         index <= applied && deleted.get(&customer).is_none_or(|at| index > *at)
@@ -314,10 +292,8 @@ pub fn ended(
     let stored = history.ended_where(replica.shard(), (from, to), at_most, is_wanted)?;
     let mut all: BTreeMap<RunKey, stored::EndedExecution> = stored.into_iter().collect();
     for (key, bytes) in waiting {
-        let ended = stored::EndedExecution::decode(bytes).map_err(|e| Unreadable {
-            what: "an ended execution",
-            why: e.to_string(),
-        })?;
+        let ended = stored::EndedExecution::decode(bytes)
+            .map_err(|e| Unreadable { what: "an ended execution", why: e.to_string() })?;
         if is_wanted(key.0, ended.index) {
             all.insert(key, ended);
         }
@@ -327,11 +303,7 @@ pub fn ended(
         let customer = need(ended.customer, "the customer of an ended execution")?;
         let execution = need(ended.execution, "an ended execution")?;
         let execution = execution_from(execution, &identifier_from(customer))?;
-        found.push(Ended {
-            key,
-            workspace: ended.workspace,
-            execution: Arc::new(execution),
-        });
+        found.push(Ended { key, workspace: ended.workspace, execution: Arc::new(execution) });
     }
     Ok(found)
 }
@@ -343,11 +315,7 @@ pub fn execution(
     hash: u64,
     wanted: &Wanted<'_>,
 ) -> Result<Option<Arc<Execution>>, ReadError> {
-    let Wanted {
-        journey,
-        instance,
-        run,
-    } = wanted;
+    let Wanted { journey, instance, run } = wanted;
     if let Some(execution) = customer.execution(journey, *instance, *run) {
         return Ok(Some(execution.clone()));
     }
@@ -417,11 +385,7 @@ pub fn by_id(
         slot_hash(&r.journey, r.instance.as_deref()) == id.slot && (1..=r.run).contains(&id.run)
     });
     let Some(run) = run else { return Ok(None) };
-    let wanted = Wanted {
-        journey: &run.journey,
-        instance: run.instance.as_deref(),
-        run: id.run,
-    };
+    let wanted = Wanted { journey: &run.journey, instance: run.instance.as_deref(), run: id.run };
     replayed(replica, customer, id.customer, &wanted)
 }
 

@@ -73,8 +73,7 @@ impl Pass<'_> {
                 None => visit(decision),
             }
         };
-        self.history
-            .records(taken.hash, |record| once(record.position, record.decision))?;
+        self.history.records(taken.hash, |record| once(record.position, record.decision))?;
         let mut recent = taken.recent.iter();
         recent.try_for_each(|record| once((record.index, record.sub), &record.bytes))
     }
@@ -159,10 +158,7 @@ pub(crate) fn page<T>(
         }
     };
     let header = v1::ShardTraces {
-        position: Some(v1::Position {
-            shard,
-            index: last_batch.applied,
-        }),
+        position: Some(v1::Position { shard, index: last_batch.applied }),
         page: until.map(|_| page),
         ..Default::default()
     };
@@ -174,10 +170,8 @@ fn prefetch(replica: &impl Replica, slots: &mut [Taken]) {
     // Skip the changed customers at the start of the batch, whose hashes are not consecutive.
     let start = slots.partition_point(|taken| taken.before.next != Some(taken.hash));
     let unread = &mut slots[start..];
-    let stored = super::scan::prefetch(
-        replica,
-        unread.iter().map(|taken| (taken.hash, &taken.slot)),
-    );
+    let stored =
+        super::scan::prefetch(replica, unread.iter().map(|taken| (taken.hash, &taken.slot)));
     for (hash, packed) in stored {
         if let Ok(at) = unread.binary_search_by_key(&hash, |taken| taken.hash) {
             unread[at].waiting.get_or_insert(packed);
@@ -206,18 +200,13 @@ fn take_batch(
     let mut state = replica.state().lock();
     let journal = state.journals.open(workspace);
     let resumed = cursor.filter(|c| c.journal == journal.id).and_then(|c| {
-        let changed: Vec<(u64, u64)> = (c.changes..)
-            .zip(journal.after(c.changes)?.take(BATCH))
-            .collect();
+        let changed: Vec<(u64, u64)> =
+            (c.changes..).zip(journal.after(c.changes)?.take(BATCH)).collect();
         let changes = c.changes + changed.len() as u64;
         Some((v1::TraceCursor { changes, ..c }, changed))
     });
     let restarted = resumed.is_none();
-    let start = v1::TraceCursor {
-        journal: journal.id,
-        changes: journal.end(),
-        next: Some(0),
-    };
+    let start = v1::TraceCursor { journal: journal.id, changes: journal.end(), next: Some(0) };
     let (mut cursor, mut changed) = resumed.unwrap_or((start, Vec::new()));
     let has_all_changes = cursor.changes == journal.end();
     let mut seen = HashSet::new();

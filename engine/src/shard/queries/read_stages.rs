@@ -122,10 +122,8 @@ fn read(
         if record.is_expiry() {
             found.clear();
         }
-        let decision = DecisionMoves::decode(record.bytes).map_err(|e| Unreadable {
-            what: "the moves of a decision",
-            why: e.to_string(),
-        })?;
+        let decision = DecisionMoves::decode(record.bytes)
+            .map_err(|e| Unreadable { what: "the moves of a decision", why: e.to_string() })?;
         if decision.parts.is_empty() {
             return Ok(true);
         }

@@ -258,12 +258,8 @@ mod tests {
     #[test]
     fn missing_history_does_not_invent_a_move() {
         let moved = |(visit, from, to): (u32, &str, &str)| {
-            let moved = v1::event::Moved {
-                from: from.to_owned(),
-                to: to.to_owned(),
-                visit,
-                cause: None,
-            };
+            let moved =
+                v1::event::Moved { from: from.to_owned(), to: to.to_owned(), visit, cause: None };
             (visit, moved)
         };
         let moves = Moves::from([(2, "a", "b"), (4, "c", "d")].map(moved));

@@ -39,10 +39,7 @@ const MOST: usize = 16 << 20;
 
 impl<T> Default for Remembered<T> {
     fn default() -> Self {
-        Remembered {
-            customers: HashMap::new(),
-            bytes: 0,
-        }
+        Remembered { customers: HashMap::new(), bytes: 0 }
     }
 }
 
@@ -50,9 +47,7 @@ impl<T: Clone> Remembered<T> {
     /// Returns `None` if nothing is cached, or the customers have changed since.
     pub fn get(&self, hash: u64, chain: u64) -> Option<T> {
         let known = self.customers.get(&hash);
-        known
-            .filter(|known| known.chain == chain)
-            .map(|known| known.value.clone())
+        known.filter(|known| known.chain == chain).map(|known| known.value.clone())
     }
 
     /// `bytes` is the value's approximate size in memory.
@@ -62,11 +57,7 @@ impl<T: Clone> Remembered<T> {
         }
         if self.bytes < MOST {
             self.bytes += bytes;
-            let known = Known {
-                chain,
-                bytes,
-                value,
-            };
+            let known = Known { chain, bytes, value };
             self.customers.insert(hash, known);
         }
     }

@@ -74,11 +74,7 @@ pub fn slots(
     let state = replica.state().lock();
     let all = state.buckets.iter_from(Bound::Included(*hashes.start()));
     let mut all = all.take_while(|(hash, _)| hashes.contains(*hash));
-    let first = all
-        .by_ref()
-        .take(limit)
-        .map(|(hash, slot)| (*hash, slot.clone()))
-        .collect();
+    let first = all.by_ref().take(limit).map(|(hash, slot)| (*hash, slot.clone())).collect();
     (first, all.next().map(|(hash, _)| *hash))
 }
 
@@ -125,8 +121,6 @@ pub(super) fn prefetch<'a>(
     let (Some((first, _)), others @ 1..) = (evicted.next(), evicted.count()) else {
         return Vec::new();
     };
-    let stored = replica
-        .history()
-        .evicted_from(replica.shard(), first, others + 1);
+    let stored = replica.history().evicted_from(replica.shard(), first, others + 1);
     stored.unwrap_or_default()
 }

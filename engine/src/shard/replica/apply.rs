@@ -116,24 +116,11 @@ pub fn apply(
             return Err(error);
         }
     };
-    let mut notes = Notes {
-        unmatched: Vec::with_capacity(customer.executions.len()),
-        ..Notes::default()
-    };
+    let mut notes =
+        Notes { unmatched: Vec::with_capacity(customer.executions.len()), ..Notes::default() };
     let outcome = decision.outcome.as_ref();
-    change_customer(
-        &mut counters,
-        &mut notes,
-        customer,
-        decision,
-        outcome,
-        index,
-    );
-    counters.count_waiting(
-        &decision.workspace,
-        &awaited,
-        &customer.customer.awaited_journeys(),
-    );
+    change_customer(&mut counters, &mut notes, customer, decision, outcome, index);
+    counters.count_waiting(&decision.workspace, &awaited, &customer.customer.awaited_journeys());
     for (journey, hold) in decision.change.entries.iter().flat_map(|e| &e.refused) {
         counters.count_refused(&decision.workspace, journey, *hold);
     }
@@ -160,9 +147,7 @@ pub fn apply(
     (state.counters, state.traces) = (counters, traces);
     state.count_hourly(decision, hourly_since, notes.occurrences);
     if let Some((before, after)) = memberships {
-        state
-            .audiences
-            .count(&decision.workspace, &before, &after, decision.at);
+        state.audiences.count(&decision.workspace, &before, &after, decision.at);
     }
     state.customers += u64::from(new);
     if let Some(customers) = step {
@@ -176,11 +161,7 @@ pub fn apply(
     }
     state.last_at = state.last_at.max(decision.at);
     if index > state.history_up_to {
-        let record = Record {
-            index,
-            sub,
-            bytes: bytes.clone(),
-        };
+        let record = Record { index, sub, bytes: bytes.clone() };
         state.waiting.push(decision.hash, record, decision.id_hash);
         if decision.counted.as_ref().is_some_and(|c| c.streamed) {
             let workspace = workspace_hash(decision.workspace.as_bytes());
@@ -193,10 +174,7 @@ pub fn apply(
         for execution in notes.ended {
             let slot = slot_hash(&execution.journey, execution.instance.as_deref());
             let ended = ended(decision, index, &execution);
-            state.waiting.ended(
-                (decision.hash, slot, execution.run),
-                ended.encode_to_vec().into(),
-            );
+            state.waiting.ended((decision.hash, slot, execution.run), ended.encode_to_vec().into());
         }
         unmatched::note(&mut state.waiting, decision, (index, sub), &notes.unmatched);
     }

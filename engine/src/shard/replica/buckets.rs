@@ -17,9 +17,7 @@ pub struct Buckets {
 
 impl Buckets {
     fn position(&self, hash: u64) -> Option<usize> {
-        self.sorted
-            .binary_search_by_key(&hash, |(hash, _)| *hash)
-            .ok()
+        self.sorted.binary_search_by_key(&hash, |(hash, _)| *hash).ok()
     }
 
     pub fn len(&self) -> usize {
@@ -78,9 +76,7 @@ impl Buckets {
             Bound::Excluded(start) => *hash <= start,
             Bound::Unbounded => false,
         });
-        let sorted = self.sorted[skipped..]
-            .iter()
-            .map(|(hash, slot)| (hash, slot));
+        let sorted = self.sorted[skipped..].iter().map(|(hash, slot)| (hash, slot));
         merge(sorted, self.added.range((start, Bound::Unbounded)))
     }
 
@@ -90,8 +86,7 @@ impl Buckets {
             let len = self.len();
             let Buckets { sorted, added } = std::mem::take(self);
             self.sorted.reserve_exact(len);
-            self.sorted
-                .extend(merge(sorted.into_iter(), added.into_iter()));
+            self.sorted.extend(merge(sorted.into_iter(), added.into_iter()));
         }
     }
 }
@@ -127,24 +122,14 @@ mod tests {
                         (buckets.get(&hash).cloned(), tree.get(&hash).cloned())
                     }
                     1 | 2 => (buckets.remove(&hash), tree.remove(&hash)),
-                    3 => (
-                        buckets.get_mut(&hash).map(replace),
-                        tree.get_mut(&hash).map(replace),
-                    ),
+                    3 => (buckets.get_mut(&hash).map(replace), tree.get_mut(&hash).map(replace)),
                     _ => (buckets.insert(hash, slot.clone()), tree.insert(hash, slot)),
                 };
                 assert_eq!(found.map(|s| s.bytes()), expected.map(|s| s.bytes()));
                 assert_eq!(buckets.len(), tree.len());
-                for start in [
-                    Bound::Included(hash),
-                    Bound::Excluded(hash),
-                    Bound::Unbounded,
-                ] {
+                for start in [Bound::Included(hash), Bound::Excluded(hash), Bound::Unbounded] {
                     let expected = tree.range((start, Bound::Unbounded)).map(seen);
-                    assert!(
-                        buckets.iter_from(start).map(seen).eq(expected),
-                        "from {start:?}"
-                    );
+                    assert!(buckets.iter_from(start).map(seen).eq(expected), "from {start:?}");
                 }
             }
         }

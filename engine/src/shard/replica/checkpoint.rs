@@ -47,18 +47,11 @@ impl ShardCut {
     ) -> Self {
         let mut state = shared.lock();
         let slots: Vec<(u64, Option<Slot>)> = if full {
-            state
-                .buckets
-                .iter()
-                .map(|(hash, slot)| (*hash, Some(slot.clone())))
-                .collect()
+            state.buckets.iter().map(|(hash, slot)| (*hash, Some(slot.clone()))).collect()
         } else {
             let mut hashes: Vec<u64> = state.dirty.union(&state.dirty_taken).copied().collect();
             hashes.sort_unstable();
-            hashes
-                .into_iter()
-                .map(|hash| (hash, state.buckets.get(&hash).cloned()))
-                .collect()
+            hashes.into_iter().map(|hash| (hash, state.buckets.get(&hash).cloned())).collect()
         };
         let dirty = std::mem::take(&mut state.dirty);
         state.dirty_taken.extend(dirty);
@@ -90,9 +83,7 @@ impl Cut for ShardCut {
             manifest: Bytes::copy_from_slice(manifest),
             meta: self.meta.clone(),
         };
-        self.history
-            .write(self.shard, today, &self.taken, &mark)
-            .map_err(|e| e.to_string())?;
+        self.history.write(self.shard, today, &self.taken, &mark).map_err(|e| e.to_string())?;
         // If the node's clock cannot be trusted, pass time zero so that nothing expires.
         self.history
             .expire(self.shard, now.unwrap_or_default(), self.keep)
@@ -203,9 +194,7 @@ impl Restoring {
     pub fn read_chunk(&mut self, chunk: &[u8]) -> Result<(), Unreadable> {
         let Some((&FORMAT, rest)) = chunk.split_first() else {
             let format = chunk.first();
-            return Err(unreadable(format!(
-                "format {format:?}, this version reads {FORMAT}"
-            )));
+            return Err(unreadable(format!("format {format:?}, this version reads {FORMAT}")));
         };
         // Decoding from `Bytes` saves an allocation per customer.
         let chunk = LazyChunk::decode(Bytes::copy_from_slice(rest))
@@ -236,10 +225,7 @@ impl Restoring {
 }
 
 fn unreadable(why: String) -> Unreadable {
-    Unreadable {
-        what: "a chunk of a checkpoint",
-        why,
-    }
+    Unreadable { what: "a chunk of a checkpoint", why }
 }
 
 #[cfg(test)]
@@ -247,14 +233,8 @@ mod tests {
     use super::*;
 
     fn chunk(catalog: Option<u64>) -> Vec<u8> {
-        let meta = catalog.map(|catalog| stored::ShardMeta {
-            catalog,
-            ..Default::default()
-        });
-        let chunk = stored::Chunk {
-            meta,
-            ..Default::default()
-        };
+        let meta = catalog.map(|catalog| stored::ShardMeta { catalog, ..Default::default() });
+        let chunk = stored::Chunk { meta, ..Default::default() };
         [vec![FORMAT], chunk.encode_to_vec()].concat()
     }
 

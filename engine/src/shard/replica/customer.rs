@@ -39,12 +39,7 @@ pub struct DecisionId {
 
 impl std::fmt::Display for DecisionId {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        let DecisionId {
-            term,
-            node,
-            epoch,
-            counter,
-        } = self;
+        let DecisionId { term, node, epoch, counter } = self;
         let mut text = IdText::default();
         for part in [term, node, epoch] {
             text.hex(*part, 1).separator(b'.');
@@ -55,23 +50,13 @@ impl std::fmt::Display for DecisionId {
 
 impl From<stored::DecisionId> for DecisionId {
     fn from(id: stored::DecisionId) -> Self {
-        DecisionId {
-            term: id.term,
-            node: id.node,
-            epoch: id.epoch,
-            counter: id.counter,
-        }
+        DecisionId { term: id.term, node: id.node, epoch: id.epoch, counter: id.counter }
     }
 }
 
 impl From<DecisionId> for stored::DecisionId {
     fn from(id: DecisionId) -> Self {
-        stored::DecisionId {
-            term: id.term,
-            node: id.node,
-            epoch: id.epoch,
-            counter: id.counter,
-        }
+        stored::DecisionId { term: id.term, node: id.node, epoch: id.epoch, counter: id.counter }
     }
 }
 
@@ -277,10 +262,7 @@ impl CustomerState {
             recent: self
                 .recent
                 .iter()
-                .map(|r| stored::RecentId {
-                    hash: hashes.split_to(16),
-                    index: r.index,
-                })
+                .map(|r| stored::RecentId { hash: hashes.split_to(16), index: r.index })
                 .collect(),
             recent_overflowed: self.recent_overflowed,
             executions: self.executions.iter().map(|e| execution_to(e)).collect(),
@@ -320,10 +302,8 @@ impl CustomerState {
             .into_iter()
             .map(|r| {
                 let hash = <[u8; 16]>::try_from(r.hash.as_ref());
-                need(hash.ok(), "a recent id").map(|hash| Recent {
-                    hash: u128::from_be_bytes(hash),
-                    index: r.index,
-                })
+                need(hash.ok(), "a recent id")
+                    .map(|hash| Recent { hash: u128::from_be_bytes(hash), index: r.index })
             })
             .collect::<Result<_, _>>()?;
         Ok(CustomerState {
@@ -373,7 +353,5 @@ pub fn customer_of<'a>(
     workspace: &str,
     key: &Identifier,
 ) -> Option<&'a CustomerState> {
-    bucket
-        .iter()
-        .find(|c| c.workspace == workspace && c.customer.key == *key)
+    bucket.iter().find(|c| c.workspace == workspace && c.customer.key == *key)
 }

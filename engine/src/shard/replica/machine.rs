@@ -111,11 +111,8 @@ impl ShardMachine {
         let there = mark.meta.map_or(0, |meta| meta.last_entry);
         // Even if the log is long enough, entries such as no-ops may have refilled the lost
         // indexes. So also compare the index of the last entry that changed the state.
-        let (up_to, ends) = if mark.up_to > applied {
-            (mark.up_to, applied)
-        } else {
-            (there, here)
-        };
+        let (up_to, ends) =
+            if mark.up_to > applied { (mark.up_to, applied) } else { (there, here) };
         Ok((up_to > ends).then(|| {
             format!(
                 "it goes up to entry {up_to} of shard {}, but the log ends at {ends}",
@@ -403,18 +400,9 @@ impl Machine for ShardMachine {
                     {
                         // The records before an expiry may have been deleted. Mark the bucket as
                         // evicted, so that `apply` loads the state that this decision carries.
-                        fresh.put(
-                            decision.hash,
-                            Slot::Evicted(chain_of_packed(remainder)?, None),
-                        );
+                        fresh.put(decision.hash, Slot::Evicted(chain_of_packed(remainder)?, None));
                     }
-                    apply(
-                        &mut fresh,
-                        record.index,
-                        record.sub,
-                        &decision,
-                        &record.bytes,
-                    )
+                    apply(&mut fresh, record.index, record.sub, &decision, &record.bytes)
                 });
                 if let Err(e) = applied {
                     bad = Some(e.to_string());
@@ -430,9 +418,7 @@ impl Machine for ShardMachine {
         crate::shard::checkpoint::read_meta(&mut fresh, meta).map_err(|e| e.to_string())?;
         fresh.applied = mark.up_to;
         self.take_over(fresh);
-        Ok(Some(Rebuilt {
-            manifest: mark.manifest.to_vec(),
-        }))
+        Ok(Some(Rebuilt { manifest: mark.manifest.to_vec() }))
     }
 
     fn hash(&self) -> u128 {

@@ -56,11 +56,7 @@ mod tests {
     fn a_bucket_is_reused_only_for_the_same_bytes() {
         let bucket = |first_index| {
             let customer = Customer::new(Identifier::new("id", "ann").unwrap());
-            Arc::new(vec![CustomerState::new(
-                "shop".into(),
-                customer,
-                first_index,
-            )])
+            Arc::new(vec![CustomerState::new("shop".into(), customer, first_index)])
         };
         let (kept, other, mut opened) = (bucket(1), bucket(2), Opened::default());
         opened.keep(7, pack(&kept).into(), kept.clone());

@@ -53,36 +53,22 @@ pub(crate) fn sends_of(
     let mut sends = Sends::default();
     let logged = |channel: String, at: i64, id: u64| {
         let period = shard.remote.cap_period(&decision.workspace, &channel);
-        LoggedSend {
-            channel,
-            at,
-            id,
-            period: period.map_or(0, |period| period.0),
-        }
+        LoggedSend { channel, at, id, period: period.map_or(0, |period| period.0) }
     };
-    if let Cause::Link(LinkStep {
-        step: Some(Step::Adopt(adopt)),
-        ..
-    }) = &decision.cause
-    {
+    if let Cause::Link(LinkStep { step: Some(Step::Adopt(adopt)), .. }) = &decision.cause {
         // A message that was being sent during the merge counts towards the caps but is not listed
         // here. Mark the log incomplete, so that caps count from history.
         sends.incomplete = !adopt.in_flight.is_empty();
         let merge = decision.id.to_string();
         for (number, sent) in (0..).zip(&adopt.sent) {
             let id = message_id(&merge, None, 0, number);
-            sends
-                .messages
-                .push(logged(sent.channel.clone(), sent.at, id));
+            sends.messages.push(logged(sent.channel.clone(), sent.at, id));
         }
     }
     for part in &decision.parts {
         for event in &part.events {
-            let EventKind::Settled {
-                action,
-                outcome: ActionOutcome::Done { .. },
-                ..
-            } = &event.what
+            let EventKind::Settled { action, outcome: ActionOutcome::Done { .. }, .. } =
+                &event.what
             else {
                 continue;
             };
@@ -95,9 +81,7 @@ pub(crate) fn sends_of(
             };
             let id = message_id(&part.journey, part.instance.as_deref(), part.run, *action);
             let name = capped_channel(compiled.as_deref(), action_sent, &record.customer);
-            sends
-                .messages
-                .extend(name.map(|name| logged(name, decision.at.0, id)));
+            sends.messages.extend(name.map(|name| logged(name, decision.at.0, id)));
         }
     }
     sends
@@ -111,11 +95,7 @@ fn pending<'a>(
     number: u64,
 ) -> Option<(&'a Action, Option<Arc<Compiled>>)> {
     let execution = record.execution(&part.journey, part.instance.as_deref(), part.run)?;
-    let action = &execution
-        .owed
-        .iter()
-        .find(|owed| owed.number == number)?
-        .action;
+    let action = &execution.owed.iter().find(|owed| owed.number == number)?.action;
     let view = shard.view();
     let space = view.workspace(&record.workspace)?;
     let compiled = Catalog::version(space, &part.journey, execution.version_of(action));
@@ -133,10 +113,7 @@ pub(in crate::shard) fn apply(record: &mut CustomerState, decision: &Decision) {
         return;
     };
     let complete_after = record.last_at.0;
-    let log = record.sends.get_or_insert_with(|| SendLog {
-        complete_after,
-        channels: Vec::new(),
-    });
+    let log = record.sends.get_or_insert_with(|| SendLog { complete_after, channels: Vec::new() });
     if let Some(now) = decision.change.rewind_to {
         let channels = log.channels.iter_mut();
         let times =
@@ -157,31 +134,20 @@ fn add(log: &mut SendLog, sent: &LoggedSend, now: Time) {
     let is_new = log.channels.iter().all(|kept| kept.channel != sent.channel);
     if is_new && log.channels.len() < LOGGED_CHANNELS {
         log.channels.reserve_exact(1);
-        log.channels.push(ChannelSends {
-            channel: sent.channel.clone(),
-            ..ChannelSends::default()
-        });
+        log.channels
+            .push(ChannelSends { channel: sent.channel.clone(), ..ChannelSends::default() });
     }
-    let Some(kept) = log
-        .channels
-        .iter_mut()
-        .find(|kept| kept.channel == sent.channel)
-    else {
+    let Some(kept) = log.channels.iter_mut().find(|kept| kept.channel == sent.channel) else {
         log.complete_after = log.complete_after.max(sent.at);
         return;
     };
     let position = kept.times.partition_point(|at| *at <= sent.at);
     kept.times.insert(position, sent.at);
     kept.ids.insert(position, sent.id);
-    let expired = kept
-        .times
-        .partition_point(|at| at.saturating_add(sent.period) <= now.0);
+    let expired = kept.times.partition_point(|at| at.saturating_add(sent.period) <= now.0);
     let dropped = expired.max(kept.times.len().saturating_sub(LOGGED_SENDS));
     kept.ids.drain(..dropped);
-    kept.complete_after = kept
-        .times
-        .drain(..dropped)
-        .fold(kept.complete_after, i64::max);
+    kept.complete_after = kept.times.drain(..dropped).fold(kept.complete_after, i64::max);
 }
 
 /// The logged messages, or `None` if some that are needed may be missing. `needed` has the channels that are counted, each
@@ -190,16 +156,11 @@ pub(crate) fn recent(log: &SendLog, needed: &[(&str, Time)]) -> Option<Sent> {
     let mut sent = Sent::new();
     for (name, since) in needed {
         let kept = log.channels.iter().find(|kept| kept.channel == *name);
-        let complete_after = kept
-            .map_or(0, |kept| kept.complete_after)
-            .max(log.complete_after);
+        let complete_after = kept.map_or(0, |kept| kept.complete_after).max(log.complete_after);
         if complete_after > since.0.max(0) {
             return None;
         }
-        for (id, at) in kept
-            .into_iter()
-            .flat_map(|kept| kept.ids.iter().zip(&kept.times))
-        {
+        for (id, at) in kept.into_iter().flat_map(|kept| kept.ids.iter().zip(&kept.times)) {
             sent.insert(*id, ((*name).to_owned(), Time(*at)));
         }
     }
@@ -216,25 +177,15 @@ mod tests {
             let mut log = SendLog::default();
             for at in 1..=300_i64 {
                 let (channel, id) = ((at % channels).to_string(), at.cast_unsigned());
-                add(
-                    &mut log,
-                    &LoggedSend {
-                        channel,
-                        at,
-                        id,
-                        period,
-                    },
-                    Time(at),
-                );
+                add(&mut log, &LoggedSend { channel, at, id, period }, Time(at));
             }
             for since in 0..=300 {
                 let expected = (since + 1..=300).filter(|at| at % channels == 0).count();
                 let fits = expected <= LOGGED_SENDS && channels as usize <= LOGGED_CHANNELS;
                 match recent(&log, &[("0", Time(since))]) {
-                    Some(sent) => assert_eq!(
-                        sent.values().filter(|(_, at)| at.0 > since).count(),
-                        expected
-                    ),
+                    Some(sent) => {
+                        assert_eq!(sent.values().filter(|(_, at)| at.0 > since).count(), expected)
+                    }
                     None => assert!(!fits || since < 300 - period),
                 }
             }

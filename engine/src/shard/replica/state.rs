@@ -118,10 +118,9 @@ impl ShardState {
     pub fn look(&self, hash: u64) -> Result<Lookup, Unreadable> {
         Ok(match self.buckets.get(&hash) {
             None => Lookup::Nobody,
-            Some(Slot::Evicted(chain, _)) => Lookup::Evicted {
-                chain: *chain,
-                waiting: self.waiting.evicted_of(hash),
-            },
+            Some(Slot::Evicted(chain, _)) => {
+                Lookup::Evicted { chain: *chain, waiting: self.waiting.evicted_of(hash) }
+            }
             Some(slot) => slot.open()?.map_or(Lookup::Nobody, Lookup::Here),
         })
     }

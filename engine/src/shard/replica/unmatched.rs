@@ -52,13 +52,7 @@ pub(super) fn note(
                 out.message(15, &origin);
             }
         };
-        history.unmatched(UnmatchedRows::new(
-            (index, sub),
-            rows,
-            head,
-            write_execution,
-            tail,
-        ));
+        history.unmatched(UnmatchedRows::new((index, sub), rows, head, write_execution, tail));
     }
 }
 
@@ -82,10 +76,7 @@ mod tests {
 
     #[test]
     fn rows_are_written_exactly_as_prost_writes_them() {
-        let customer = Some(v1::Identifier {
-            name: "id".into(),
-            value: "ann".into(),
-        });
+        let customer = Some(v1::Identifier { name: "id".into(), value: "ann".into() });
         let message = stored::Decision {
             id: Some(stored::DecisionId::default()),
             workspace: "shop".into(),
@@ -107,12 +98,7 @@ mod tests {
             run: 2,
             stage: "open".into(),
         };
-        let start = Event {
-            number: 0,
-            at: decision.at,
-            occurred: decision.at,
-            what,
-        };
+        let start = Event { number: 0, at: decision.at, occurred: decision.at, what };
         let mut execution = Execution::begin(&start).unwrap();
         execution.origin = Some(Box::new(Origin { key, run: 1 }));
         let row = || Unmatched {
@@ -141,19 +127,13 @@ mod tests {
             occurred: -1,
             signal_id: "s1".into(),
             source: "web".into(),
-            origin: Some(stored::Origin {
-                key: customer,
-                run: 1,
-            }),
+            origin: Some(stored::Origin { key: customer, run: 1 }),
         };
         let written = history.unmatched_before((301, 0), 10);
         let written = Vec::from_iter(written.iter().map(|row| row.bytes.to_vec()));
         let mut newest_first = vec![expected; 3];
         newest_first[0].origin = None;
         newest_first[1].run = 7;
-        assert_eq!(
-            written,
-            Vec::from_iter(newest_first.iter().map(Message::encode_to_vec))
-        );
+        assert_eq!(written, Vec::from_iter(newest_first.iter().map(Message::encode_to_vec)));
     }
 }

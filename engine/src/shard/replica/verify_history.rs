@@ -40,13 +40,10 @@ impl HistoryCheck for Checked {
         }
         if let Some(evicted) = customer.away.as_ref().filter(|evicted| !evicted.is_empty()) {
             let bucket = unpack(evicted).map_err(|e| format!("customers {hash:016x}: {e}"))?;
-            let stranger = bucket
-                .iter()
-                .find(|c| customer_hash(&c.workspace, &c.customer.key) != hash);
+            let stranger =
+                bucket.iter().find(|c| customer_hash(&c.workspace, &c.customer.key) != hash);
             if stranger.is_some() || bucket.is_empty() {
-                return Err(format!(
-                    "what is packed for customers {hash:016x} is not of them"
-                ));
+                return Err(format!("what is packed for customers {hash:016x} is not of them"));
             }
         }
         Ok(())
@@ -90,15 +87,8 @@ pub(in crate::shard) fn position_of(
             GroupId(cover.group)
         ));
     }
-    let at = cover.at.map(|at| Position {
-        term: at.term,
-        node: at.node,
-        index: at.index,
-    });
+    let at = cover.at.map(|at| Position { term: at.term, node: at.node, index: at.index });
     at.filter(|at| at.index == mark.up_to).ok_or_else(|| {
-        format!(
-            "the mark of history is at entry {}, what it covers ends at {at:?}",
-            mark.up_to
-        )
+        format!("the mark of history is at entry {}, what it covers ends at {at:?}", mark.up_to)
     })
 }

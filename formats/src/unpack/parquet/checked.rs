@@ -27,11 +27,7 @@ pub(super) struct Checked {
 
 impl Checked {
     pub fn new(source: Source, max_bytes: Option<u64>) -> Result<Checked> {
-        let file = Checked {
-            source,
-            max_bytes,
-            page_bytes: AtomicU64::new(0),
-        };
+        let file = Checked { source, max_bytes, page_bytes: AtomicU64::new(0) };
         let end = file.len().saturating_sub(TRAILER);
         let [a, b, c, d, b'P', b'A', b'R', b'1'] = file.peek(end)?[..] else {
             return Err(refused("its footer is missing or encrypted"));
@@ -44,11 +40,7 @@ impl Checked {
 
     fn peek(&self, start: u64) -> Result<Vec<u8>> {
         let mut bytes = Vec::new();
-        self.source
-            .uncounted()
-            .at(start)
-            .take(40)
-            .read_to_end(&mut bytes)?;
+        self.source.uncounted().at(start).take(40).read_to_end(&mut bytes)?;
         Ok(bytes)
     }
 }

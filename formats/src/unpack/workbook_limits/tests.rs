@@ -14,15 +14,9 @@ const PARTS: [(&str, &str); 7] = [
         "x/_rels/book.rels",
         r#"<Relationships><Relationship Id="a" Type="/worksheet" Target="cells.png"/>{}</Relationships>"#,
     ),
-    (
-        "x/book",
-        r#"<workbook><sheet name="List" id="a"/>{}</workbook>"#,
-    ),
+    ("x/book", r#"<workbook><sheet name="List" id="a"/>{}</workbook>"#),
     ("X/Styles.xml", "<styleSheet>{}</styleSheet>"),
-    (
-        "x/sharedStrings.xml",
-        "<sst><si><t>ann@example.org</t></si>{}</sst>",
-    ),
+    ("x/sharedStrings.xml", "<sst><si><t>ann@example.org</t></si>{}</sst>"),
     (
         "x/cells.png",
         r#"<worksheet><dimension ref="A1:XFD1048576"/><sheetData><row><c t="s"><v>0</v></c>{}</row></sheetData></worksheet>"#,
@@ -44,10 +38,7 @@ fn read(part: &str, xml: &str) -> Result<usize, String> {
 }
 
 fn styles(count: usize) -> String {
-    format!(
-        "<cellXfs>{}</cellXfs>",
-        r#"<a:xf numFmtId="200" fontId="0"/>"#.repeat(count)
-    )
+    format!("<cellXfs>{}</cellXfs>", r#"<a:xf numFmtId="200" fontId="0"/>"#.repeat(count))
 }
 
 #[test]
@@ -65,21 +56,9 @@ fn a_workbook_is_refused_before_it_becomes_large_in_memory() {
             format!(r#"<fonts><font><name val="{long}"/></font></fonts>{copies}"#),
             "of memory",
         ),
-        (
-            "x/book",
-            r#"<sheet id="a"/>"#.repeat(10_000),
-            "10000 sheets",
-        ),
-        (
-            "x/book",
-            format!(r#"<sheet name="{long}" id="a"/>"#),
-            "too long",
-        ),
-        (
-            "x/_rels/book.rels",
-            format!("<!--{}-->", long.repeat(42)),
-            "4 MiB",
-        ),
+        ("x/book", r#"<sheet id="a"/>"#.repeat(10_000), "10000 sheets"),
+        ("x/book", format!(r#"<sheet name="{long}" id="a"/>"#), "too long"),
+        ("x/_rels/book.rels", format!("<!--{}-->", long.repeat(42)), "4 MiB"),
         (
             "x/sharedStrings.xml",
             format!("<si>{}</si>", format!("<t>{long}</t>").repeat(42)),
@@ -101,9 +80,8 @@ fn a_workbook_with_all_the_styles_that_excel_allows_is_read() {
 
 #[test]
 fn reading_stops_at_the_deadline() {
-    let late = read_until(Instant::now(), || {
-        assert_eq!(read("", ""), Err(ReadTimeout.to_string()))
-    });
+    let late =
+        read_until(Instant::now(), || assert_eq!(read("", ""), Err(ReadTimeout.to_string())));
     assert_eq!(late, Err(ReadTimeout));
     assert_eq!(read("", ""), Ok(1));
 }

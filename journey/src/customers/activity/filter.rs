@@ -25,10 +25,7 @@ impl<'a> Filter<'a> {
             compiled,
             kinds: way.idle()?.0,
             condition: way.where_.as_ref().filter(|e| reads_only_signal(e)),
-            instance_key: compiled
-                .instance_key
-                .as_ref()
-                .filter(|e| reads_only_signal(e)),
+            instance_key: compiled.instance_key.as_ref().filter(|e| reads_only_signal(e)),
         };
         filter.condition.or(filter.instance_key).map(|_| filter)
     }
@@ -46,25 +43,14 @@ impl<'a> Filter<'a> {
     /// The key under which [`Activity::filtered`] records a signal, or `None` if the filter rejects it. A signal that
     /// names no instance is recorded under the filter's own `key`, and counts for every instance.
     pub fn entry(&self, key: u64, signal: &Signal, time: Time) -> Option<u64> {
-        let nobody = Customer::new(Identifier {
-            name: String::new(),
-            value: String::new(),
-        });
-        let scope = Scope {
-            signal: Some(signal),
-            customer: &nobody,
-            execution: None,
-            now: time,
-        };
+        let nobody = Customer::new(Identifier { name: String::new(), value: String::new() });
+        let scope = Scope { signal: Some(signal), customer: &nobody, execution: None, now: time };
         // If the condition cannot be evaluated, the signal counts as activity, because the customer may well have been active.
         let holds = self.condition.map(|c| c.holds(&self.compiled.base, &scope));
         if matches!(holds, Some(Ok(false) | Err(Miss::Unknown(_)))) {
             return None;
         }
-        match self
-            .instance_key
-            .map(|_| instance_of(self.compiled, &nobody, signal, time))
-        {
+        match self.instance_key.map(|_| instance_of(self.compiled, &nobody, signal, time)) {
             Some(Instance::Known(instance)) => Some(instance_entry(key, instance.as_deref())),
             Some(Instance::Wrong(_)) => None,
             Some(Instance::Unknown) | None => Some(key),
@@ -77,10 +63,7 @@ pub(super) fn instance_entry(filter: u64, instance: Option<&str>) -> u64 {
 }
 
 fn reads_only_signal(expression: &Expression) -> bool {
-    let mut roots = expression
-        .builtins()
-        .iter()
-        .filter_map(|path| path.0.first());
+    let mut roots = expression.builtins().iter().filter_map(|path| path.0.first());
     roots.all(|root| root == "signal")
         && expression.mentions().is_empty()
         && !expression.uses("customer")
@@ -105,9 +88,7 @@ impl Activity {
         instance: Option<&str>,
     ) -> LastActive {
         let kinds = way.idle().into_iter().flat_map(|(kinds, _)| kinds);
-        let latest = kinds
-            .filter_map(|kind| Some(self.signals.get(kind)?.last))
-            .max();
+        let latest = kinds.filter_map(|kind| Some(self.signals.get(kind)?.last)).max();
         let mut tests = way.where_.iter().chain(&compiled.instance_key);
         let Some(filter) = Filter::of(compiled, way).filter(|_| self.watchers != 0) else {
             return LastActive {

@@ -38,16 +38,10 @@ impl Times {
         customer: &Customer,
     ) -> Option<Times> {
         let is_needed = idle_transitions(&compiled, state).into_iter().any(|way| {
-            let last = customer
-                .activity
-                .last_active(&compiled, way, state.instance.as_deref());
+            let last = customer.activity.last_active(&compiled, way, state.instance.as_deref());
             idle::overdue_since(state, way).is_some_and(|due| Some(due) <= last.possible)
         });
-        is_needed.then(|| Times {
-            compiled,
-            state: state.clone(),
-            found: ActiveTimes::new(),
-        })
+        is_needed.then(|| Times { compiled, state: state.clone(), found: ActiveTimes::new() })
     }
 }
 
@@ -66,29 +60,20 @@ impl Collector for Times {
     }
 
     fn needs_merged(&self, customer: &Customer) -> bool {
-        self.wanted()
-            .keys()
-            .any(|kind| customer.may_have_merged(kind))
+        self.wanted().keys().any(|kind| customer.may_have_merged(kind))
     }
 
     fn add(&mut self, kind: &str, time: Time, signal: Option<&Signal>) {
         for way in idle_transitions(&self.compiled, &self.state) {
             let passes = |(filter, signal): (Filter<'_>, &Signal)| {
                 let entries = [0, instance_entry(0, self.state.instance.as_deref())];
-                filter
-                    .entry(0, signal, time)
-                    .is_some_and(|entry| entries.contains(&entry))
+                filter.entry(0, signal, time).is_some_and(|entry| entries.contains(&entry))
             };
             if way.is_restarted_by(kind)
                 && time > idle::since(&self.state, &way.place)
-                && Filter::of(&self.compiled, way)
-                    .zip(signal)
-                    .is_none_or(passes)
+                && Filter::of(&self.compiled, way).zip(signal).is_none_or(passes)
             {
-                self.found
-                    .entry(way.place.clone())
-                    .or_default()
-                    .insert(time);
+                self.found.entry(way.place.clone()).or_default().insert(time);
             }
         }
     }

@@ -27,10 +27,7 @@ pub struct Watchers {
 
 impl Watchers {
     pub fn none() -> &'static Watchers {
-        static NONE: Watchers = Watchers {
-            by_type: BTreeMap::new(),
-            hash: 0,
-        };
+        static NONE: Watchers = Watchers { by_type: BTreeMap::new(), hash: 0 };
         &NONE
     }
 
@@ -48,10 +45,7 @@ impl Watchers {
                 let key = filter.key();
                 for kind in filter.kinds {
                     let filters = self.by_type.entry(kind.clone()).or_default();
-                    if filters
-                        .insert(key, (compiled.clone(), number, way))
-                        .is_none()
-                    {
+                    if filters.insert(key, (compiled.clone(), number, way)).is_none() {
                         self.hash ^= xxh3_64_with_seed(kind.as_bytes(), key) << 32;
                     }
                 }
@@ -83,12 +77,7 @@ impl Watchers {
     /// What one signal adds to its customer's [`Activity`].
     pub(crate) fn observe(&self, signal: &Signal, time: Time, level: u32) -> Activity {
         let (mut activity, has_filters) = (Activity::default(), self.fingerprint(level) != 0);
-        self.count(
-            &mut activity,
-            &signal.kind,
-            time,
-            has_filters.then_some(signal),
-        );
+        self.count(&mut activity, &signal.kind, time, has_filters.then_some(signal));
         activity
     }
 
@@ -121,10 +110,7 @@ impl Summary {
     /// Creates an empty summary. `known` is the customer's stored activity, whose fingerprint shows whether the filters have
     /// changed.
     pub fn new(watchers: Arc<Watchers>, known: &Activity, level: u32) -> Summary {
-        let activity = Activity {
-            watchers: watchers.fingerprint(level),
-            ..Activity::default()
-        };
+        let activity = Activity { watchers: watchers.fingerprint(level), ..Activity::default() };
         Summary {
             watchers,
             fills_filters: activity.watchers != 0
@@ -138,10 +124,7 @@ impl Collector for Summary {
     fn wanted(&self) -> BTreeMap<String, Time> {
         let types = self.watchers.by_type.iter().map(|(kind, filters)| {
             let needs_data = !filters.is_empty() && self.fills_filters;
-            (
-                kind.clone(),
-                if needs_data { Time(i64::MIN) } else { NO_DATA },
-            )
+            (kind.clone(), if needs_data { Time(i64::MIN) } else { NO_DATA })
         });
         types.collect()
     }
@@ -155,11 +138,7 @@ impl Collector for Summary {
     /// An expired signal has no data left to test, so it is assumed to pass every filter for every instance.
     fn add_expired(&mut self, kind: &str, time: Time) {
         self.add(kind, time, None);
-        let filters = self
-            .watchers
-            .by_type
-            .get(kind)
-            .filter(|_| self.fills_filters);
+        let filters = self.watchers.by_type.get(kind).filter(|_| self.fills_filters);
         for key in filters.into_iter().flat_map(BTreeMap::keys) {
             self.activity.record_filtered(*key, time);
         }

@@ -57,11 +57,7 @@ impl Past {
                     migrated.rename(stage);
                 }
             }
-            EventKind::Ended {
-                outcome,
-                lapsed: Some(lapsed),
-                ..
-            } => {
+            EventKind::Ended { outcome, lapsed: Some(lapsed), .. } => {
                 self.lapsed = Some(*lapsed);
                 if !lapsed && outcome.as_deref() != Some(MERGED) {
                     self.settled = self.settled.max(Some(event.at));
@@ -89,9 +85,7 @@ impl Run {
     /// version.
     pub(super) fn ending(&self, version: Option<&Compiled>) -> Option<Time> {
         let is_unrecorded = self.past.lapsed.is_none() && self.outcome.as_deref() != Some(MERGED);
-        let own = self
-            .ended
-            .filter(|_| is_unrecorded && !self.must_have_lapsed(version));
+        let own = self.ended.filter(|_| is_unrecorded && !self.must_have_lapsed(version));
         self.past.settled.max(own)
     }
 
@@ -103,17 +97,11 @@ impl Run {
         };
         let is_the_end = |to: usize| version.stages[to].end == self.outcome;
         let is_led_to_by_signal = |stage: &Stage| {
-            let mut ways = stage
-                .transitions
-                .iter()
-                .filter(|way| way.to.is_some_and(is_the_end));
+            let mut ways = stage.transitions.iter().filter(|way| way.to.is_some_and(is_the_end));
             ways.any(|way| !way.trigger.is_timed())
         };
         self.outcome.as_deref() != Some(CONVERTED)
-            && !version
-                .goal
-                .as_ref()
-                .is_some_and(|goal| is_the_end(goal.stage))
+            && !version.goal.as_ref().is_some_and(|goal| is_the_end(goal.stage))
             && !version.stages.iter().any(is_led_to_by_signal)
     }
 }

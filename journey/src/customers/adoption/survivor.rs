@@ -74,11 +74,7 @@ impl<'a> Contest<'a> {
         }
         // Sort by start time and ID, so that the same run survives whichever customer is merged into the other.
         runs.sort_by_key(|entrant| (entrant.run.started, entrant.id));
-        Contest {
-            catalog,
-            merge,
-            runs,
-        }
+        Contest { catalog, merge, runs }
     }
 
     /// When either customer last finished a run, other than by timing out or a merge.
@@ -124,19 +120,14 @@ impl<'a> Contest<'a> {
         let active = self.runs.iter().filter(|e| e.run.is_active());
         let (over, rivals): (Vec<Entrant<'_>>, Vec<Entrant<'_>>) =
             active.partition(|entrant| self.is_over(entrant, once));
-        let best = rivals
-            .iter()
-            .reduce(|best, other| match self.compare(other, best) {
-                Ordering::Greater => other,
-                Ordering::Less | Ordering::Equal => best,
-            });
+        let best = rivals.iter().reduce(|best, other| match self.compare(other, best) {
+            Ordering::Greater => other,
+            Ordering::Less | Ordering::Equal => best,
+        });
         let survivor = best.map(|best| best.id);
         let losers = rivals.iter().filter(|e| Some(e.id) != survivor);
         let ended = over.iter().map(|e| (e.id, false));
-        Some(Verdict {
-            survivor,
-            ended: ended.chain(losers.map(|e| (e.id, true))).collect(),
-        })
+        Some(Verdict { survivor, ended: ended.chain(losers.map(|e| (e.id, true))).collect() })
     }
 
     fn ending(&self, run: &Run) -> Option<Time> {
@@ -177,11 +168,7 @@ impl<'a> Contest<'a> {
         by_row
             .then(by_stage.unwrap_or(Ordering::Equal))
             .then(theirs.has_incident.cmp(&ours.has_incident))
-            .then(if ours.stage == theirs.stage {
-                by_time.reverse()
-            } else {
-                by_time
-            })
+            .then(if ours.stage == theirs.stage { by_time.reverse() } else { by_time })
     }
 }
 

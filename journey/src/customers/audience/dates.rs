@@ -59,31 +59,24 @@ impl Entry {
     fn state(&self, dates: &[ArmedDate]) -> ArmedDate {
         let (key, schedule) = (self.rule.key, self.schedule);
         let known = dates.iter().find(|date| date.key == key).copied();
-        ArmedDate {
-            key,
-            schedule,
-            ..known.unwrap_or_default()
-        }
+        ArmedDate { key, schedule, ..known.unwrap_or_default() }
     }
 
     /// Schedules the rule's first occurrence after `now`, unless an earlier one is already scheduled and still valid. A change of
     /// time zone moves the scheduled time, but never into the past, where it would be lost.
     fn arm(&self, base: &Base, customer: &Customer, dates: &mut Vec<ArmedDate>, now: Time) {
         let state = self.state(dates);
-        let next = self
-            .rule
-            .calendar(base, customer, state.fired)
-            .and_then(|calendar| {
-                let kept = state.next.and_then(|armed| {
-                    let mut occurrence = calendar.armed_for(armed, state.local)?;
-                    if occurrence.due <= now {
-                        occurrence.due = armed;
-                    }
-                    Some(occurrence)
-                });
-                let all = kept.into_iter().chain(calendar.first_after(now));
-                all.min_by_key(|occurrence| occurrence.due)
+        let next = self.rule.calendar(base, customer, state.fired).and_then(|calendar| {
+            let kept = state.next.and_then(|armed| {
+                let mut occurrence = calendar.armed_for(armed, state.local)?;
+                if occurrence.due <= now {
+                    occurrence.due = armed;
+                }
+                Some(occurrence)
             });
+            let all = kept.into_iter().chain(calendar.first_after(now));
+            all.min_by_key(|occurrence| occurrence.due)
+        });
         store(dates, state.armed_for(next));
     }
 
@@ -94,8 +87,7 @@ impl Entry {
         let kept = state.next.and_then(|time| {
             let calendar = self.rule.calendar(earlier, customer, state.fired)?;
             let armed = calendar.armed_for(time, None)?;
-            self.calendar(customer, state.fired)?
-                .armed_for(time, armed.local)?;
+            self.calendar(customer, state.fired)?.armed_for(time, armed.local)?;
             Some(armed)
         });
         match kept {
@@ -215,10 +207,7 @@ impl DateEntries {
         let tests: [fn(&Entry, &ArmedDate) -> bool; 3] = [
             |entry, date| date.schedule.is_some() && entry.schedule == date.schedule,
             |entry, date| {
-                entry
-                    .schedule
-                    .zip(date.schedule)
-                    .is_some_and(|(a, b)| a >> 32 == b >> 32)
+                entry.schedule.zip(date.schedule).is_some_and(|(a, b)| a >> 32 == b >> 32)
             },
             |entry, date| entry.rule.key == date.key,
         ];
@@ -229,14 +218,7 @@ impl DateEntries {
                 if matched.iter().all(|date| date.key != key)
                     && let Some(index) = left.iter().position(|date| is_same(entry, date))
                 {
-                    store(
-                        &mut matched,
-                        ArmedDate {
-                            key,
-                            schedule,
-                            ..left.remove(index)
-                        },
-                    );
+                    store(&mut matched, ArmedDate { key, schedule, ..left.remove(index) });
                 }
             }
         }
@@ -320,18 +302,9 @@ impl DateEntries {
         before: &[ArmedDate],
         after: &Customer,
     ) -> Vec<(String, Time)> {
-        let new = after
-            .audiences
-            .dates()
-            .iter()
-            .filter(|date| !before.contains(date));
-        new.filter_map(|date| {
-            Some((
-                self.entry(after, date.key)?.journey.name.clone(),
-                date.next?,
-            ))
-        })
-        .collect()
+        let new = after.audiences.dates().iter().filter(|date| !before.contains(date));
+        new.filter_map(|date| Some((self.entry(after, date.key)?.journey.name.clone(), date.next?)))
+            .collect()
     }
 
     fn of(&self, customer: &Customer) -> impl Iterator<Item = &Entry> {

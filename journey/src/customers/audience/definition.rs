@@ -12,15 +12,8 @@ use crate::time::{Span, Time};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-const KEYS: [&str; 7] = [
-    "audience",
-    "title",
-    "description",
-    "when",
-    "settle",
-    "time_zone",
-    "new_customers",
-];
+const KEYS: [&str; 7] =
+    ["audience", "title", "description", "when", "settle", "time_zone", "new_customers"];
 /// The maximum size of an audience file. Every node keeps all audiences in memory.
 const MAX_BYTES: usize = 16 * 1024;
 const DEFAULT_SETTLE: Span = Span::from_seconds(60);
@@ -100,12 +93,7 @@ impl Audience {
 
     /// Whether the emails that a customer was sent, opened or clicked keep them out, whatever else is true of them.
     pub fn rules_out_by_email(&self, customer: &Customer, now: Time) -> bool {
-        let scope = Scope {
-            signal: None,
-            customer,
-            execution: None,
-            now,
-        };
+        let scope = Scope { signal: None, customer, execution: None, now };
         self.when.is_ruled_out_by_email(&self.base, &scope)
     }
 
@@ -122,11 +110,7 @@ impl Audience {
 
     /// Whether the condition can depend on the attribute with this UTF-8 name.
     pub fn reads(&self, attribute: &[u8]) -> bool {
-        self.reads_everything
-            || self
-                .attributes
-                .iter()
-                .any(|name| name.as_bytes() == attribute)
+        self.reads_everything || self.attributes.iter().any(|name| name.as_bytes() == attribute)
     }
 }
 
@@ -222,10 +206,7 @@ fn read(text: &str, rules: Rules) -> Result<Audience, Vec<Problem>> {
     let of_customer = paths.filter(|path| path.first().is_some_and(|root| root == "customer"));
     let names: Vec<Option<&String>> = of_customer.map(|path| path.get(1)).collect();
     let reads_everything = names.contains(&None);
-    let sources = names
-        .into_iter()
-        .flatten()
-        .flat_map(|name| reading::sources_of(name));
+    let sources = names.into_iter().flatten().flat_map(|name| reading::sources_of(name));
     let attributes = sources.map(str::to_owned).collect();
     Ok(Audience {
         key: Key::of(&name),
@@ -235,12 +216,7 @@ fn read(text: &str, rules: Rules) -> Result<Audience, Vec<Problem>> {
         settle: settle.unwrap_or(DEFAULT_SETTLE),
         feature: match fields.values.contains_key("new_customers") {
             true => Feature::NewCustomers,
-            false
-                if when
-                    .measures()
-                    .iter()
-                    .any(|m| m.reads_data() && !m.is_total()) =>
-            {
+            false if when.measures().iter().any(|m| m.reads_data() && !m.is_total()) => {
                 Feature::HappenedConditions
             }
             false => Feature::Audiences,
@@ -266,10 +242,7 @@ fn includes_new(text: &str) -> Result<bool, String> {
     match text {
         "wait" => Ok(false),
         "include" => Ok(true),
-        other => Err(format!(
-            "expected wait or include, found `{}`",
-            short(other)
-        )),
+        other => Err(format!("expected wait or include, found `{}`", short(other))),
     }
 }
 

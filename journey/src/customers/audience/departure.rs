@@ -83,12 +83,7 @@ impl Exit {
         now: Time,
     ) -> bool {
         let notice = notice(audience, &Membership::outside(Key::of(audience), now));
-        let scope = Scope {
-            signal: Some(&notice),
-            customer,
-            execution: Some(execution),
-            now,
-        };
+        let scope = Scope { signal: Some(&notice), customer, execution: Some(execution), now };
         let mut conditions = self.where_.iter().chain(&self.when);
         conditions.all(|condition| condition.holds(&version.base, &scope) == Ok(true))
     }
@@ -149,10 +144,8 @@ impl Audiences {
             return Ok(None);
         };
         let mut found: Option<Vec<Departure>> = None;
-        let runs = record
-            .executions
-            .iter()
-            .filter(|run| !run.is_ended() && run.started.at < upgrade);
+        let runs =
+            record.executions.iter().filter(|run| !run.is_ended() && run.started.at < upgrade);
         for (run, version) in
             runs.filter_map(|run| Some((run, catalog.version(&run.journey, run.version)?)))
         {
@@ -172,13 +165,11 @@ impl Audiences {
                     [&joined(audience), kind].map(|kind| notices.get(kind).copied().flatten());
                 let was_member = version.requires(audience)
                     || (came >= Some(run.started.occurred) && came > went);
-                found
-                    .get_or_insert_default()
-                    .extend(was_member.then_some(Departure {
-                        key,
-                        at: run.started.at,
-                        kind: DepartureKind::Redefined,
-                    }));
+                found.get_or_insert_default().extend(was_member.then_some(Departure {
+                    key,
+                    at: run.started.at,
+                    kind: DepartureKind::Redefined,
+                }));
             }
         }
         Ok(found)
@@ -196,26 +187,17 @@ impl Audiences {
         kept.retain(|departure| {
             let mut runs = customer.runs.iter().filter(|run| run.is_active());
             self.by_key(departure.key).is_some()
-                && customer
-                    .audiences
-                    .get(departure.key)
-                    .is_none_or(|entry| !entry.announced)
+                && customer.audiences.get(departure.key).is_none_or(|entry| !entry.announced)
                 && runs.any(|run| departure.affects(&run.journey, run.started))
         });
-        let due = kept
-            .iter()
-            .filter_map(|d| self.settles_at(d, customer))
-            .min();
+        let due = kept.iter().filter_map(|d| self.settles_at(d, customer)).min();
         customer.audiences.edit().departures = kept;
         due
     }
 
     fn settles_at(&self, departure: &Departure, customer: &Customer) -> Option<Time> {
         let settle = self.by_key(departure.key)?.audience.settle;
-        let is_back = customer
-            .audiences
-            .get(departure.key)
-            .is_some_and(|entry| entry.member);
+        let is_back = customer.audiences.get(departure.key).is_some_and(|entry| entry.member);
         (departure.kind == DepartureKind::Settling && !is_back).then(|| departure.at.plus(settle))
     }
 
@@ -231,10 +213,7 @@ impl Audiences {
         let (before, mut leaving) = (customer.audiences.clone(), Vec::new());
         let mut kept = before.record().departures.clone();
         kept.retain_mut(|departure| {
-            if self
-                .settles_at(departure, customer)
-                .is_none_or(|due| due > now)
-            {
+            if self.settles_at(departure, customer).is_none_or(|due| due > now) {
                 return true;
             }
             departure.kind = DepartureKind::Settled;

@@ -37,10 +37,7 @@ pub struct Explanation {
 impl Audience {
     /// A warning if the audience counts further back than history is `kept`.
     pub fn retention_warning(&self, kept: Span) -> Option<String> {
-        let measure = self
-            .measures()
-            .iter()
-            .find(|measure| measure.outlasts(kept))?;
+        let measure = self.measures().iter().find(|measure| measure.outlasts(kept))?;
         Some(format!(
             "audience {} uses {}, but history is kept for {kept}; an audience keeps what it has already counted, but \
              a new or changed condition cannot see older signals, and leaves out the customers for whom they matter",
@@ -51,10 +48,8 @@ impl Audience {
     /// Evaluates the audience's condition. The customer's `happened`, `count` and `sum` tallies must already have been
     /// backfilled.
     pub fn verdict(&self, customer: &Customer, now: Time) -> Verdict {
-        let holds = |reading| {
-            self.when
-                .holds_with(reading, &self.base, &Scope::of_customer(customer, now))
-        };
+        let holds =
+            |reading| self.when.holds_with(reading, &self.base, &Scope::of_customer(customer, now));
         let has_failed = self.failed_measure(customer, now).is_some();
         let is_member = match holds(Reading::Lowest) {
             Ok(true) => true,
@@ -94,9 +89,7 @@ impl Audience {
     pub(super) fn assess(&self, customer: &Customer, now: Time) -> (bool, Option<Time>) {
         let is_member = |time| self.verdict(customer, time) == Verdict::Member;
         let member = is_member(now);
-        let mut times = self
-            .when
-            .turning_points(&self.base, &Scope::of_customer(customer, now));
+        let mut times = self.when.turning_points(&self.base, &Scope::of_customer(customer, now));
         times.retain(|time| *time > now);
         times.sort_unstable();
         times.dedup();
@@ -112,9 +105,7 @@ impl Audiences {
         let audience = &self.get(name)?.audience;
         Some(Explanation {
             verdict: audience.verdict(customer, now),
-            parts: audience
-                .when
-                .parts(&audience.base, &Scope::of_customer(customer, now)),
+            parts: audience.when.parts(&audience.base, &Scope::of_customer(customer, now)),
             any_part_is_enough: audience.when.any_part_is_enough(),
             membership: customer.audiences.get(audience.key()).copied(),
             known_since: customer.audiences.record().known_since,

@@ -109,12 +109,7 @@ fn earliest_time(customer: &Customer) -> Option<Time> {
     let runs = customer.runs.iter().map(|run| run.started);
     let links = customer.links.linked.iter().map(|link| link.at);
     let stored = customer.audiences.record().known_since;
-    attributes
-        .chain(signals)
-        .chain(runs)
-        .chain(links)
-        .chain(stored)
-        .min()
+    attributes.chain(signals).chain(runs).chain(links).chain(stored).min()
 }
 
 impl Collector for Fill {

@@ -15,18 +15,9 @@ impl Audiences {
             entry.member != before.get(entry.key).is_some_and(|known| known.member)
         };
         let pending = |entry: &Membership| {
-            Some((
-                notice(&self.by_key(entry.key)?.audience.name, entry),
-                self.notice_due(entry)?,
-            ))
+            Some((notice(&self.by_key(entry.key)?.audience.name, entry), self.notice_due(entry)?))
         };
-        after
-            .audiences
-            .entries()
-            .iter()
-            .filter(has_changed)
-            .filter_map(pending)
-            .collect()
+        after.audiences.entries().iter().filter(has_changed).filter_map(pending).collect()
     }
 
     /// The journey and time of each entry that a change has scheduled or moved: on a date, or when the passing of time
@@ -40,29 +31,15 @@ impl Audiences {
         let mut entries = self.dates.newly_armed(before.dates(), after);
         for entry in after.audiences.entries() {
             if let (Some(saved), Some(next)) = (self.by_key(entry.key), entry.next)
-                && before
-                    .get(entry.key)
-                    .is_none_or(|known| known.next != entry.next)
+                && before.get(entry.key).is_none_or(|known| known.next != entry.next)
             {
                 let (name, due) = (&saved.audience.name, next.plus(saved.audience.settle));
-                let kind = if entry.member {
-                    left(name)
-                } else {
-                    joined(name)
-                };
-                entries.extend(
-                    catalog
-                        .listening(&kind)
-                        .into_iter()
-                        .map(|journey| (journey, due)),
-                );
+                let kind = if entry.member { left(name) } else { joined(name) };
+                entries.extend(catalog.listening(&kind).into_iter().map(|journey| (journey, due)));
             }
         }
         entries.retain(|(journey, _)| {
-            !matches!(
-                catalog.state(journey),
-                JourneyState::Dropped | JourneyState::Draining
-            )
+            !matches!(catalog.state(journey), JourneyState::Dropped | JourneyState::Draining)
         });
         entries
     }

@@ -140,10 +140,10 @@ impl Audiences {
             let readers = self.by_type.entry(measure.signal_type.clone()).or_default();
             readers.audiences.insert(place);
             readers.tallies.insert(measure.key);
-            let tracked = self.tracked.entry(measure.key).or_insert_with(|| Tracked {
-                measure: measure.clone(),
-                revision: saved.revision,
-            });
+            let tracked = self
+                .tracked
+                .entry(measure.key)
+                .or_insert_with(|| Tracked { measure: measure.clone(), revision: saved.revision });
             tracked.revision = tracked.revision.min(saved.revision);
         }
     }
@@ -152,18 +152,12 @@ impl Audiences {
     pub fn with(&self, audience: Arc<Audience>, now: Time) -> Audiences {
         let mut saved = self.saved.clone();
         saved.retain(|other| other.audience.name != audience.name);
-        saved.push(Saved {
-            audience,
-            revision: u64::MAX,
-            at: now,
-            is_heard: false,
-        });
+        saved.push(Saved { audience, revision: u64::MAX, at: now, is_heard: false });
         Audiences::build(saved, self.dates.clone(), self.resumed)
     }
 
     pub fn get(&self, name: &str) -> Option<&Saved> {
-        self.by_key(Key::of(name))
-            .filter(|saved| saved.audience.name == name)
+        self.by_key(Key::of(name)).filter(|saved| saved.audience.name == name)
     }
 
     pub fn by_key(&self, key: Key) -> Option<&Saved> {

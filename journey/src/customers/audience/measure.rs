@@ -76,12 +76,7 @@ impl Reading {
 
 impl Tally {
     pub(super) fn new(key: u64) -> Tally {
-        Tally {
-            key,
-            gap: None,
-            failed: None,
-            slots: Vec::new(),
-        }
+        Tally { key, gap: None, failed: None, slots: Vec::new() }
     }
 
     pub(super) fn is_empty(&self) -> bool {
@@ -203,11 +198,7 @@ impl Measure {
         if !self.is_total() {
             return Time(i64::MIN);
         }
-        let longest = self
-            .period
-            .unwrap_or_default()
-            .0
-            .saturating_add(self.width());
+        let longest = self.period.unwrap_or_default().0.saturating_add(self.width());
         now.plus(Span(-longest))
     }
 
@@ -233,16 +224,9 @@ impl Measure {
         if !self.reads_data() || signal.is_none() {
             return Ok((!self.reads_data()).then_some(1));
         }
-        let nobody = Customer::new(crate::signal::Identifier {
-            name: String::new(),
-            value: String::new(),
-        });
-        let scope = Scope {
-            signal,
-            customer: &nobody,
-            execution: None,
-            now: time,
-        };
+        let nobody =
+            Customer::new(crate::signal::Identifier { name: String::new(), value: String::new() });
+        let scope = Scope { signal, customer: &nobody, execution: None, now: time };
         let base = &self.options.base;
         if let Some(condition) = &self.condition
             && !condition.holds(base, &scope)?
@@ -268,16 +252,9 @@ impl Measure {
         if self.options.base.zone != jiff::tz::TimeZone::UTC {
             return;
         }
-        let (first, gap) = (
-            earliest.map(|t| self.slot_of(t)),
-            new.gap.map(|t| self.slot_of(t)),
-        );
+        let (first, gap) = (earliest.map(|t| self.slot_of(t)), new.gap.map(|t| self.slot_of(t)));
         for &(slot, amount) in &old.slots {
-            let refilled = new
-                .slots
-                .iter()
-                .find(|known| known.0 == slot)
-                .map(|known| known.1);
+            let refilled = new.slots.iter().find(|known| known.0 == slot).map(|known| known.1);
             let may_be_lost = first.is_none_or(|first| slot < first) || Some(slot) <= gap;
             // Keep a larger old amount if signals may have been deleted, or if the measure reads no data, so that new parsing
             // rules cannot explain the drop.
@@ -342,10 +319,7 @@ impl Measure {
     /// Whether the condition or value could not be computed for a signal in the period.
     pub fn has_failed(&self, memberships: &Memberships, now: Time) -> bool {
         let failed = memberships.tally(self.key).and_then(|tally| tally.failed);
-        failed.is_some_and(|failed| {
-            self.end_of(self.slot_of(failed))
-                .is_none_or(|end| end > now)
-        })
+        failed.is_some_and(|failed| self.end_of(self.slot_of(failed)).is_none_or(|end| end > now))
     }
 
     /// Whether the value is only a lower bound.
@@ -362,11 +336,8 @@ impl Measure {
     ) -> Result<Value, Miss> {
         let tally = memberships.tally(self.key);
         let counted = tally.map_or(&[][..], |tally| &tally.slots[self.expired(tally, now)..]);
-        let total = (!counted.is_empty()).then(|| {
-            counted
-                .iter()
-                .fold(0_i64, |total, slot| total.saturating_add(slot.1))
-        });
+        let total = (!counted.is_empty())
+            .then(|| counted.iter().fold(0_i64, |total, slot| total.saturating_add(slot.1)));
         let is_complete = |from: Time| from <= now;
         if total.is_none()
             && self.has_period()
@@ -430,11 +401,7 @@ impl Measure {
                 Some(bound) => self.crossings(&tally.slots, bound, into),
                 None => into.extend(tally.slots.iter().filter_map(|slot| self.end_of(slot.0))),
             }
-            into.extend(
-                tally
-                    .failed
-                    .and_then(|time| self.end_of(self.slot_of(time))),
-            );
+            into.extend(tally.failed.and_then(|time| self.end_of(self.slot_of(time))));
             into.extend(tally.gap.zip(self.period).map(|(gap, p)| gap.plus(p)));
         }
     }
@@ -455,13 +422,10 @@ impl Measure {
 
     /// Describes the value for `audience why`.
     pub(crate) fn describe(&self, memberships: &Memberships, now: Time) -> String {
-        let Measure {
-            text, signal_type, ..
-        } = self;
+        let Measure { text, signal_type, .. } = self;
         let tally = memberships.tally(self.key);
-        if let Some(failed) = tally
-            .and_then(|tally| tally.failed)
-            .filter(|_| self.has_failed(memberships, now))
+        if let Some(failed) =
+            tally.and_then(|tally| tally.failed).filter(|_| self.has_failed(memberships, now))
         {
             return format!(
                 "{text} is unknown, because it cannot be computed for the signal at {failed}; check that signal's data"

@@ -60,33 +60,24 @@ impl Audiences {
             if due < drop_before {
                 entry.cause = Cause::Late;
                 let saved = self.by_key(entry.key);
-                record
-                    .departures
-                    .extend(saved.and_then(|s| s.departure(true, &entry)));
+                record.departures.extend(saved.and_then(|s| s.departure(true, &entry)));
                 record.dropped = record.dropped.saturating_add(1);
                 record.store(entry);
                 continue;
             }
             record.store(entry);
-            signal = self
-                .by_key(entry.key)
-                .map(|saved| notice(&saved.audience.name, &entry));
+            signal = self.by_key(entry.key).map(|saved| notice(&saved.audience.name, &entry));
             break;
         }
         if signal.is_none() {
             let (mut dates, mut dropped) = (before.dates().to_vec(), record.dropped);
-            signal = self
-                .dates
-                .take_due(customer, &mut dates, now, drop_before, &mut dropped);
+            signal = self.dates.take_due(customer, &mut dates, now, drop_before, &mut dropped);
             let record = customer.audiences.edit();
             (record.dates, record.dropped) = (dates, dropped);
         }
         self.finish(customer, &before, now);
         // Strip the identifiers: they would count as the customer's newest, and could bring back an old address.
-        signal.map(|signal| Signal {
-            identifiers: Vec::new(),
-            ..signal
-        })
+        signal.map(|signal| Signal { identifiers: Vec::new(), ..signal })
     }
 
     /// Marks a membership as [`Cause::Refused`] after its `joined` or `left` signal was not allowed to start a journey.

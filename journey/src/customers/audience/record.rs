@@ -32,14 +32,7 @@ pub struct Membership {
 
 impl Membership {
     pub(super) fn outside(key: Key, since: Time) -> Membership {
-        Membership {
-            key,
-            member: false,
-            announced: false,
-            since,
-            next: None,
-            cause: Cause::Live,
-        }
+        Membership { key, member: false, announced: false, since, next: None, cause: Cause::Live }
     }
 
     /// Records a change. Journeys will be notified only if its cause is [`Cause::Live`].

@@ -31,9 +31,7 @@ impl Audiences {
         }
         if self.is_empty() {
             customer.audiences = Memberships::default();
-            return !before
-                .record()
-                .has_same_contents(customer.audiences.record());
+            return !before.record().has_same_contents(customer.audiences.record());
         }
         if !is_current {
             self.take_definitions(customer, fill, now);
@@ -41,10 +39,7 @@ impl Audiences {
         let had_entries = customer.audiences.entries() != before.entries();
         self.advance(customer, now);
         self.finish(customer, &before, now);
-        had_entries
-            || !before
-                .record()
-                .has_same_contents(customer.audiences.record())
+        had_entries || !before.record().has_same_contents(customer.audiences.record())
     }
 
     /// Marks a new customer's record as up to date, so that their first signal evaluates every audience.
@@ -187,10 +182,8 @@ impl Audiences {
         record.tallies.retain(|t| self.tracked.contains_key(&t.key));
         self.take_fill(customer, fill, now);
         for saved in self.all() {
-            let newest = self
-                .resumed
-                .max(self.dates.upgraded)
-                .max(Some((saved.revision, saved.at)));
+            let newest =
+                self.resumed.max(self.dates.upgraded).max(Some((saved.revision, saved.at)));
             let Some((_, at)) = newest.filter(|(revision, _)| *revision > position) else {
                 continue;
             };
@@ -279,9 +272,7 @@ impl Audiences {
 /// journey.
 fn cause_of_due(saved: &Saved, memberships: &Memberships, due: Time, drops_gap: bool) -> Cause {
     let audience = &saved.audience;
-    let joins = memberships
-        .get(audience.key())
-        .is_none_or(|entry| !entry.member);
+    let joins = memberships.get(audience.key()).is_none_or(|entry| !entry.member);
     let mut measures = audience.measures().iter();
     let closes_gap = drops_gap || measures.any(|measure| measure.closes_gap(memberships, due));
     match joins && closes_gap && audience.base.newest_rules() == Rules::Current {

@@ -51,11 +51,7 @@ impl Customer {
         let mut groups = self.broadcasts.as_ref()?.groups.iter();
         let (&(customer, run), _) = groups.find(|(_, all)| all.binary_search(&batch).is_ok())?;
         let slot = slot_hash(journey, None);
-        Some(ExecutionId {
-            customer,
-            slot,
-            run,
-        })
+        Some(ExecutionId { customer, slot, run })
     }
 
     /// The runs that can be archived: their broadcast has ended, and their email is neither pending nor failed.
@@ -78,11 +74,7 @@ impl Customer {
             let mut all = self.runs.iter();
             all.all(|other| other.run <= run.run || other.journey != run.journey)
         };
-        self.runs
-            .iter()
-            .filter(is_latest)
-            .filter_map(archived)
-            .collect()
+        self.runs.iter().filter(is_latest).filter_map(archived).collect()
     }
 
     /// Moves runs to the archive, and removes their batches from the customer's activity summary.
@@ -94,9 +86,7 @@ impl Customer {
                 archive.highest_run = archive.highest_run.max(run.run);
             }
             archive.add((execution.customer, execution.run), &[batch]);
-            self.activity
-                .batches
-                .retain(|mark| mark >> MARK_SHIFT != batch);
+            self.activity.batches.retain(|mark| mark >> MARK_SHIFT != batch);
         }
     }
 }

@@ -14,10 +14,7 @@ fn time(text: &str) -> Time {
 
 fn customer(zone: &str) -> Customer {
     let mut customer = Customer::new(Identifier::new("email", "ada@example.com").unwrap());
-    let zone = Attribute {
-        value: Value::String(zone.to_owned()),
-        occurred: Time(0),
-    };
+    let zone = Attribute { value: Value::String(zone.to_owned()), occurred: Time(0) };
     customer.attributes.insert("time_zone".to_owned(), zone);
     customer
 }
@@ -54,10 +51,7 @@ fn a_local_time_runs_from_the_first_zone_to_the_last() {
     let first = customer("Pacific/Kiritimati");
     let excluded = |now| schedule.exclusion(&first, time(now));
     assert_eq!(excluded("2027-01-04T19:20:00Z"), None);
-    assert_eq!(
-        excluded("2027-01-04T20:01:00Z"),
-        Some(Exclusion::TimePassed)
-    );
+    assert_eq!(excluded("2027-01-04T20:01:00Z"), Some(Exclusion::TimePassed));
 
     let late = local("2027-01-05T09:00", "2027-01-05T00:01:00Z").unwrap();
     let excluded = |zone| late.exclusion(&customer(zone), late.starts_at);
@@ -94,12 +88,8 @@ fn broadcasts_never_displace_other_runs() {
             run: 1,
             stage: "first".to_owned(),
         };
-        let event = Event {
-            number: 0,
-            at: Time(at as i64),
-            occurred: Time(at as i64),
-            what: started,
-        };
+        let event =
+            Event { number: 0, at: Time(at as i64), occurred: Time(at as i64), what: started };
         customer.note(&journey, None, 1, &event);
         let run = customer.runs.last_mut().unwrap();
         (run.status, run.ended) = (Status::Completed, Some(event.at));

@@ -52,9 +52,7 @@ fn remedy(url: &str) -> Option<String> {
         }
         _ if first.starts_with("www.") => return Some(format!("write https://{}", short(url))),
         Some(("http" | "https", rest)) => {
-            let host = rest
-                .strip_prefix("//")
-                .and_then(|r| r.split(['/', '?', '#']).next());
+            let host = rest.strip_prefix("//").and_then(|r| r.split(['/', '?', '#']).next());
             let is_valid = host.is_some_and(|host| {
                 !host.is_empty() && !host.ends_with(':') && !host.contains([' ', ','])
             });

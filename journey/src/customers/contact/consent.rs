@@ -75,9 +75,7 @@ fn read(value: &Value) -> Result<Option<bool>, String> {
 
 fn flags(signal: &Signal) -> impl Iterator<Item = &Value> {
     let attributes = signal.attributes.iter();
-    attributes
-        .filter(|(name, _)| is_flag(name))
-        .map(|(_, value)| value)
+    attributes.filter(|(name, _)| is_flag(name)).map(|(_, value)| value)
 }
 
 /// Refuses a signal whose `unsubscribed` cannot be read, because a guess could lose an opt-out.
@@ -126,20 +124,14 @@ pub fn resubscribed_by(customer: &Customer) -> Option<Time> {
 
 /// The value of [`RESUBSCRIBED_AT`] for consent that was given at some time in a range.
 pub fn given_between(earliest: Time, latest: Time) -> Attribute {
-    Attribute {
-        value: Value::Timestamp(latest),
-        occurred: earliest,
-    }
+    Attribute { value: Value::Timestamp(latest), occurred: earliest }
 }
 
 /// The values that a customer's record has under `name`, as an identifier or as an attribute.
 pub fn addresses(customer: &Customer, name: &str) -> Vec<String> {
     let identifiers = customer.identifiers.iter().filter(|i| i.name == name);
     let attribute = customer.attributes.get(name).map(|a| a.value.to_text());
-    identifiers
-        .map(|i| i.value.clone())
-        .chain(attribute)
-        .collect()
+    identifiers.map(|i| i.value.clone()).chain(attribute).collect()
 }
 
 /// Whether a signal can affect consent or an address. Most cannot, and skip the checks.

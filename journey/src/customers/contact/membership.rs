@@ -55,10 +55,7 @@ impl Screen<'_> {
         let recorded = is_in(self.customer);
         let audiences = self.catalog.audiences();
         let position = self.customer.audiences.record().position;
-        if audiences
-            .get(audience)
-            .is_none_or(|s| s.revision <= position)
-        {
+        if audiences.get(audience).is_none_or(|s| s.revision <= position) {
             return Some(recorded);
         }
         let fill = audiences.fill(self.customer);

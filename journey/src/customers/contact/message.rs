@@ -24,17 +24,13 @@ const SUBSCRIBE: &str = "subscribe:";
 
 /// The topic of a `subscribe:TOPIC` URL.
 pub fn subscribe_topic(url: &str) -> Option<&str> {
-    url.strip_prefix(SUBSCRIBE)
-        .filter(|topic| crate::definition::is_slug(topic))
+    url.strip_prefix(SUBSCRIBE).filter(|topic| crate::definition::is_slug(topic))
 }
 
 /// The topics of the `subscribe:` links in plain text, Markdown or HTML.
 pub fn subscribe_topics(source: &str) -> std::collections::BTreeSet<&str> {
-    let urls = source
-        .split(['(', ')', '<', '>', '"', '\'', '=', '\r', '\n'])
-        .skip(1);
-    urls.filter_map(|url| subscribe_topic(url.rsplit("]: ").next()?))
-        .collect()
+    let urls = source.split(['(', ')', '<', '>', '"', '\'', '=', '\r', '\n']).skip(1);
+    urls.filter_map(|url| subscribe_topic(url.rsplit("]: ").next()?)).collect()
 }
 
 /// Whether HTML has a link to [`UNSUBSCRIBE`] or [`PREFERENCES`].
@@ -190,13 +186,7 @@ fn left_by_time(compiled: &Compiled, stage: &Stage, here: &str) -> bool {
     let transitions = stage.transitions.iter().filter(|t| t.to == here);
     let mut timed = transitions
         .map(|t| t.trigger.is_timed())
-        .chain(
-            stage
-                .deadlines
-                .iter()
-                .filter(|d| d.to == here)
-                .map(|_| true),
-        )
+        .chain(stage.deadlines.iter().filter(|d| d.to == here).map(|_| true))
         .peekable();
     timed.peek().is_some() && timed.all(|timed| timed)
 }

@@ -32,11 +32,9 @@ impl Position {
         // Actions have no time of their own, so those of different executions are ordered by when the executions started.
         let order =
             |e: &'a Execution, number: u64| (e.started.at, &e.journey, &e.instance, e.run, number);
-        let newer = executions
-            .flat_map(|e| e.owed.iter().map(move |other| (e, other)))
-            .filter(|&(e, other)| {
-                on_channel(other) && order(e, other.number) > order(own, owed.number)
-            });
+        let newer = executions.flat_map(|e| e.owed.iter().map(move |other| (e, other))).filter(
+            |&(e, other)| on_channel(other) && order(e, other.number) > order(own, owed.number),
+        );
         let keeps_order = owed.attempts == 0 && owed.action.kind.can_be_message();
         let earlier = own.owed.iter().take_while(|o| o.number < owed.number);
         Position {

@@ -102,10 +102,7 @@ pub(crate) fn names_own_address(path: &str) -> bool {
 
 /// An address without its display name.
 pub fn bare(to: &str) -> &str {
-    let named = to
-        .trim()
-        .strip_suffix('>')
-        .and_then(|to| to.rsplit_once('<'));
+    let named = to.trim().strip_suffix('>').and_then(|to| to.rsplit_once('<'));
     named.map_or(to, |(_, address)| address).trim()
 }
 
@@ -138,10 +135,7 @@ impl Wording {
         };
         let words = names.split(|c: char| !c.is_alphabetic());
         let words = words.filter(|word| !word.is_empty());
-        words
-            .map(Wording::of_word)
-            .max()
-            .unwrap_or(Wording::Neutral)
+        words.map(Wording::of_word).max().unwrap_or(Wording::Neutral)
     }
 
     fn of_word(word: &str) -> Wording {
@@ -197,9 +191,7 @@ mod tests {
     fn an_identifier_can_name_someone_else() {
         for (name, is_own) in [("username", true), ("notary_email", false)] {
             let mut customer = Customer::new(Identifier::new("id", "7").unwrap());
-            customer
-                .identifiers
-                .extend(Identifier::new(name, "bo@example.com"));
+            customer.identifiers.extend(Identifier::new(name, "bo@example.com"));
             assert_eq!(is_own_address("bo@example.com", &customer), is_own);
         }
     }
@@ -211,24 +203,15 @@ mod tests {
         // Each case gives the expected reader of bo@example.com for Ann, and for a customer with no address.
         for (to, expected) in [
             ("{{ customer.email }}", [Own, Own]),
-            (
-                "{{ customer.name }} <{{ customer.workEmail.trim() }}>",
-                [Own, Own],
-            ),
+            ("{{ customer.name }} <{{ customer.workEmail.trim() }}>", [Own, Own]),
             ("{{ signal.data.email }}", [Unconfirmed, Own]),
             ("{{ signal.data.recipient }}", [Unconfirmed, Unconfirmed]),
             ("{{ customer.notary_email }}", [Other, Unconfirmed]),
             ("{{ signal.data.notary.email }}", [Other, Unconfirmed]),
             ("{{ signal.data['Notary email'] }}", [Other, Unconfirmed]),
             ("{{ customer.accountManagerEmail }}", [Other, Other]),
-            (
-                "{{ customer.email | default: 'desk@example.com' }}",
-                [Unconfirmed, Unconfirmed],
-            ),
-            (
-                "{{ customer.owner | default: customer.email }}",
-                [Unconfirmed, Unconfirmed],
-            ),
+            ("{{ customer.email | default: 'desk@example.com' }}", [Unconfirmed, Unconfirmed]),
+            ("{{ customer.owner | default: customer.email }}", [Unconfirmed, Unconfirmed]),
             ("desk@example.com", [Other, Other]),
             ("desk+{{ customer.id }}@example.com", [Unconfirmed; 2]),
             ("{{ customer.owner.profile.email }}", [Other, Other]),
@@ -238,17 +221,11 @@ mod tests {
                 "journey: j\nentry: [{{ on: a.b }}]\n\
                  stages: [{{ stage: s, enter: [{{ email: {{ to: \"{to}\", template: t }} }}], end: done }}]"
             );
-            let compiled = Journey::compile(&text, &Known::default())
-                .expect(to)
-                .compiled;
+            let compiled = Journey::compile(&text, &Known::default()).expect(to).compiled;
             let action = compiled.actions().next().unwrap();
             let found = [&ann, &anonymous].map(|who| Reader::of(action, who, "bo@example.com"));
             assert_eq!(found, expected, "{to}");
-            assert_eq!(
-                Reader::of(action, &ann, "Ann <ANN@example.org>"),
-                Own,
-                "{to}"
-            );
+            assert_eq!(Reader::of(action, &ann, "Ann <ANN@example.org>"), Own, "{to}");
         }
     }
 }

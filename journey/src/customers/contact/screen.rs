@@ -64,11 +64,7 @@ pub struct Screen<'a> {
 impl Screened {
     /// A result that keeps the action's recipient.
     pub fn new(audience: Audience, standing: Standing) -> Screened {
-        Screened {
-            audience,
-            standing,
-            readdressed: None,
-        }
+        Screened { audience, standing, readdressed: None }
     }
 }
 
@@ -106,9 +102,7 @@ impl Screen<'_> {
             | Destination::Log => return Screened::new(Audience::System, Standing::Wanted),
         }
         let version = self.version_of(owed);
-        let defined = version
-            .as_deref()
-            .and_then(|v| message::action_at(v, &action.place));
+        let defined = version.as_deref().and_then(|v| message::action_at(v, &action.place));
         let (Some(version), Some(defined)) = (&version, defined) else {
             let paused = Standing::Paused("paused: this node cannot read the journey's version");
             return Screened::new(Audience::Customer, paused);
@@ -132,11 +126,7 @@ impl Screen<'_> {
                 standing => (Audience::Customer, standing),
             }
         };
-        Screened {
-            audience,
-            standing,
-            readdressed,
-        }
+        Screened { audience, standing, readdressed }
     }
 
     /// The topic of one of the execution's pending messages.
@@ -167,9 +157,7 @@ impl Screen<'_> {
             let is_answered = options.only_in_stage.unwrap_or(!options.required)
                 && self.execution.is_answered(owed.number);
             reminder::outdated(version, execution, self.customer, owed, self.now)
-                .or(self
-                    .is_replaced(defined, owed)
-                    .then_some("a later round has replaced it"))
+                .or(self.is_replaced(defined, owed).then_some("a later round has replaced it"))
                 .or(is_answered.then_some("the customer moved on while its timer was paused"))
                 .or(misaddressed)
         };
@@ -212,9 +200,8 @@ impl Screen<'_> {
         };
         let is_internal = |earlier: &Owed| {
             let version = self.version_of(earlier);
-            let defined = version
-                .as_deref()
-                .and_then(|v| message::action_at(v, &earlier.action.place));
+            let defined =
+                version.as_deref().and_then(|v| message::action_at(v, &earlier.action.place));
             defined.is_none_or(|defined| message::is_internal(defined, self.customer))
         };
         // Don't queue behind a postponed message either. The contact policy will postpone this one too, which starts
@@ -244,12 +231,7 @@ impl Screen<'_> {
             };
         }
         let follows = |to: &&Template| !to.is_plain() && to.expressions().all(reads_only_customer);
-        match defined
-            .to
-            .as_ref()
-            .filter(follows)
-            .map(|to| to.render(&version.base, &scope))
-        {
+        match defined.to.as_ref().filter(follows).map(|to| to.render(&version.base, &scope)) {
             Some(Ok(to)) if to == action.to => Ok(None),
             Some(Ok(to)) if to.contains('@') => Ok(Some(to)),
             Some(_) => Err("the customer no longer has this address"),
@@ -302,33 +284,28 @@ fn has_old_address(
             value.to_text().contains(&address.to_text()) && !is_absent(address)
         })
     };
-    texts
-        .iter()
-        .filter(|text| mentions(text, name))
-        .any(|text| {
-            // A blank value cannot be searched for in the body. The whole text must be rendered again and compared, which works
-            // only if it reads nothing but the customer.
-            let is_comparable = text.expressions().all(reads_only_customer);
-            // Check only the expressions that are actually rendered. One in an unused fallback or branch cannot show that the
-            // address has changed.
-            let is_outdated = |Reading { expressions, value }: &Reading<'_>| {
-                expressions
-                    .iter()
-                    .any(|e| reads(e, name) && reads_only_customer(e))
-                    && !expressions.iter().any(|e| e.uses("signal"))
-                    && match value {
-                        Ok(value) if is_blank(value) => is_comparable,
-                        Ok(value) if text.needs_liquid() && has_same_address(value) => false,
-                        Ok(value) => is_absent(value),
-                        Err(miss) => matches!(miss, Miss::Unknown(_)),
-                    }
-            };
-            // If the address was removed, `{% if customer.phone %}` now skips the expression that printed it, so
-            // `readings` would not show the change.
-            let may_be_skipped = is_removed && is_comparable && text.needs_liquid();
-            (may_be_skipped || text.readings(&version.base, scope).iter().any(is_outdated))
-                && !is_intact(text)
-        })
+    texts.iter().filter(|text| mentions(text, name)).any(|text| {
+        // A blank value cannot be searched for in the body. The whole text must be rendered again and compared, which works
+        // only if it reads nothing but the customer.
+        let is_comparable = text.expressions().all(reads_only_customer);
+        // Check only the expressions that are actually rendered. One in an unused fallback or branch cannot show that the
+        // address has changed.
+        let is_outdated = |Reading { expressions, value }: &Reading<'_>| {
+            expressions.iter().any(|e| reads(e, name) && reads_only_customer(e))
+                && !expressions.iter().any(|e| e.uses("signal"))
+                && match value {
+                    Ok(value) if is_blank(value) => is_comparable,
+                    Ok(value) if text.needs_liquid() && has_same_address(value) => false,
+                    Ok(value) => is_absent(value),
+                    Err(miss) => matches!(miss, Miss::Unknown(_)),
+                }
+        };
+        // If the address was removed, `{% if customer.phone %}` now skips the expression that printed it, so
+        // `readings` would not show the change.
+        let may_be_skipped = is_removed && is_comparable && text.needs_liquid();
+        (may_be_skipped || text.readings(&version.base, scope).iter().any(is_outdated))
+            && !is_intact(text)
+    })
 }
 
 /// Whether a JSON text has this address, and not only a longer one that contains it.

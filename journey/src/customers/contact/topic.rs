@@ -47,11 +47,7 @@ impl Topic {
 
     /// The title for readers of a language. An empty language gives the untranslated one.
     pub fn title(&self, language: &str) -> String {
-        match self
-            .translated(language, |t| &t.title)
-            .unwrap_or(&self.title)
-            .trim()
-        {
+        match self.translated(language, |t| &t.title).unwrap_or(&self.title).trim() {
             "" => {
                 let mut words = self.topic.replace('_', " ");
                 if let Some(initial) = words.get_mut(..1) {
@@ -65,8 +61,7 @@ impl Topic {
 
     /// The description for readers of a language, which may be empty.
     pub fn description(&self, language: &str) -> &str {
-        self.translated(language, |t| &t.description)
-            .unwrap_or(&self.description)
+        self.translated(language, |t| &t.description).unwrap_or(&self.description)
     }
 
     /// Looks up a translated field, falling back from a tag such as `de-CH` to `de`.
@@ -124,35 +119,24 @@ impl ContactPolicy {
                 Some(near) => format!("did you mean `{near}`?"),
                 None => "add it to the policy's `topics` first".to_owned(),
             };
-            format!(
-                "the contact policy has no topic `{}`; {advice}",
-                short(name)
-            )
+            format!("the contact policy has no topic `{}`; {advice}", short(name))
         })
     }
 
     /// A message's topic. A call's own `topic` takes precedence, but only if the policy defines it.
     pub fn topic_of<'a>(&self, options: &'a MessageOptions) -> Option<&'a str> {
         let own = options.call_topic.as_deref();
-        own.filter(|name| self.topic(name).is_some())
-            .or(options.topic.as_deref())
+        own.filter(|name| self.topic(name).is_some()).or(options.topic.as_deref())
     }
 
     pub(super) fn check_topics(&self) -> Result<(), String> {
         let topics = self.topics();
         if topics.len() > limits::TOPICS {
-            return Err(format!(
-                "{} topics; at most {} are allowed",
-                topics.len(),
-                limits::TOPICS
-            ));
+            return Err(format!("{} topics; at most {} are allowed", topics.len(), limits::TOPICS));
         }
         for (position, topic) in topics.iter().enumerate() {
             check_name(&topic.topic)?;
-            if topics[..position]
-                .iter()
-                .any(|other| other.topic == topic.topic)
-            {
+            if topics[..position].iter().any(|other| other.topic == topic.topic) {
                 return Err(format!("the topic `{}` is defined twice", topic.topic));
             }
             for tag in topic.translations.keys() {

@@ -56,11 +56,8 @@ pub(crate) fn mark(
     occurred: Time,
 ) -> Option<(String, Attribute)> {
     let is_form = is_submission(signal);
-    let changes = if is_form {
-        !exists && !vouches(signal)
-    } else {
-        is_marked(customer) && vouches(signal)
-    };
+    let changes =
+        if is_form { !exists && !vouches(signal) } else { is_marked(customer) && vouches(signal) };
     let value = Value::Bool(is_form);
     changes.then(|| (ATTRIBUTE.to_owned(), Attribute { value, occurred }))
 }

@@ -27,18 +27,12 @@ impl DateCounters {
         let mut new = Vec::new();
         for entry in &version.entry {
             for (is_daily, cap) in [(false, &entry.cap), (true, &entry.per_day)] {
-                new.extend(
-                    entry
-                        .date
-                        .clone()
-                        .zip(cap.as_ref())
-                        .map(|(rule, cap)| Counter {
-                            rule,
-                            is_daily,
-                            compiled: cap.counter.clone(),
-                            name: keeps_names.then(|| cap.counter.clone()),
-                        }),
-                );
+                new.extend(entry.date.clone().zip(cap.as_ref()).map(|(rule, cap)| Counter {
+                    rule,
+                    is_daily,
+                    compiled: cap.counter.clone(),
+                    name: keeps_names.then(|| cap.counter.clone()),
+                }));
             }
         }
         for earlier in self.0.iter().rev().flatten() {
@@ -49,12 +43,7 @@ impl DateCounters {
         }
         for counter in new.iter_mut().filter(|counter| counter.name.is_none()) {
             let name = counter.name.insert(counter.compiled.clone());
-            while self
-                .0
-                .iter()
-                .flatten()
-                .any(|c| c.name.as_ref() == Some(&*name))
-            {
+            while self.0.iter().flatten().any(|c| c.name.as_ref() == Some(&*name)) {
                 name.push('+');
             }
         }
@@ -85,9 +74,8 @@ impl Counter {
     fn pass_on(&self, new: &mut [Counter], matches: impl Fn(&DateRule) -> bool) {
         let is_alike = |c: &Counter| c.is_daily == self.is_daily;
         if !new.iter().any(|c| is_alike(c) && c.name == self.name)
-            && let Some(heir) = new
-                .iter_mut()
-                .find(|c| is_alike(c) && c.name.is_none() && matches(&c.rule))
+            && let Some(heir) =
+                new.iter_mut().find(|c| is_alike(c) && c.name.is_none() && matches(&c.rule))
         {
             heir.name.clone_from(&self.name);
         }

@@ -72,12 +72,7 @@ impl Enrolment<'_> {
         at: Time,
         is_full: IsFull<'_>,
     ) -> Result<PlanPart, Obstacle> {
-        let runs = || {
-            customer
-                .runs
-                .iter()
-                .filter(|run| run.journey == self.journey)
-        };
+        let runs = || customer.runs.iter().filter(|run| run.journey == self.journey);
         if runs().any(|run| run.is_active()) {
             return Err(Obstacle::InJourney);
         }
@@ -100,10 +95,7 @@ impl Enrolment<'_> {
             trace: None,
             address_time: None,
         };
-        let has_rule = compiled
-            .entry
-            .iter()
-            .any(|rule| rule.on.contains(&notice.kind));
+        let has_rule = compiled.entry.iter().any(|rule| rule.on.contains(&notice.kind));
         let (stage, cap) = match admission(&compiled, customer, &notice, at, is_full) {
             Ok(Admission::By(rule)) => (rule.stage, rule.cap.clone()),
             Ok(Admission::Closed(_)) => return Err(Obstacle::Closed),
@@ -115,9 +107,7 @@ impl Enrolment<'_> {
             super::Instance::Unknown => None,
             super::Instance::Wrong(_) => return Err(Obstacle::Conditions),
         };
-        let last = runs()
-            .filter(|run| run.instance == instance)
-            .max_by_key(|run| run.run);
+        let last = runs().filter(|run| run.instance == instance).max_by_key(|run| run.run);
         if last.is_some_and(|last| reentry_refuses(compiled.reentry, last, at).is_some()) {
             return Err(Obstacle::Reentry);
         }

@@ -13,10 +13,7 @@ use jiff::tz::TimeZone;
 impl Compiled {
     /// Whether an entry rule names a signal type.
     pub(crate) fn starts_on(&self, signal_type: &str) -> bool {
-        self.entry
-            .iter()
-            .flat_map(|rule| &rule.on)
-            .any(|on| on == signal_type)
+        self.entry.iter().flat_map(|rule| &rule.on).any(|on| on == signal_type)
     }
 
     /// A rule's `per_day` cap for the day that contains `at`, in the workspace's time zone. Each day has its own
@@ -26,10 +23,7 @@ impl Compiled {
         let zone = self.base.formats.workspace_zone.clone();
         let instant = jiff::Timestamp::from_microsecond(at.0).unwrap_or_default();
         let day = zone.unwrap_or(TimeZone::UTC).to_datetime(instant).date();
-        Some(EntryCap {
-            at_most: cap.at_most,
-            counter: format!("{}@{day}", cap.counter),
-        })
+        Some(EntryCap { at_most: cap.at_most, counter: format!("{}@{day}", cap.counter) })
     }
 }
 
@@ -75,12 +69,7 @@ pub(super) fn admission<'c>(
     at: Time,
     is_full: IsFull<'_>,
 ) -> Result<Admission<'c>, String> {
-    let scope = Scope {
-        signal: Some(signal),
-        customer,
-        execution: None,
-        now: at,
-    };
+    let scope = Scope { signal: Some(signal), customer, execution: None, now: at };
     let occurred = signal.time.map_or(at, |time| time.min(at));
     let mut reasons = Vec::new();
     for (number, rule) in compiled.entry.iter().enumerate() {
@@ -97,11 +86,7 @@ pub(super) fn admission<'c>(
             None => return Ok(Admission::By(rule)),
         }
     }
-    Ok(if reasons.is_empty() {
-        Admission::NoMatch
-    } else {
-        Admission::Closed(reasons.join("; "))
-    })
+    Ok(if reasons.is_empty() { Admission::NoMatch } else { Admission::Closed(reasons.join("; ")) })
 }
 
 fn matches(compiled: &Compiled, rule: &CompiledEntry, scope: &Scope<'_>) -> Result<bool, String> {
@@ -145,15 +130,11 @@ fn why_closed(
 pub(super) fn reentry_refuses(reentry: Reentry, last: &Run, at: Time) -> Option<String> {
     match reentry {
         Reentry::Concurrent => None,
-        Reentry::Never => Some(format!(
-            "re-entry: run {} was the only one allowed (`never`)",
-            last.run
-        )),
+        Reentry::Never => {
+            Some(format!("re-entry: run {} was the only one allowed (`never`)", last.run))
+        }
         Reentry::AfterExit { wait } => match last.ended {
-            None => Some(format!(
-                "re-entry: run {} has not ended (`after_exit`)",
-                last.run
-            )),
+            None => Some(format!("re-entry: run {} has not ended (`after_exit`)", last.run)),
             Some(ended) => {
                 let from = ended.plus(wait);
                 (at < from).then(|| {

@@ -28,12 +28,7 @@ pub(crate) fn instance_of(
     if let Some(instance) = sender::instance(signal, &compiled.name) {
         return instance;
     }
-    let scope = Scope {
-        signal: Some(signal),
-        customer,
-        execution: None,
-        now: at,
-    };
+    let scope = Scope { signal: Some(signal), customer, execution: None, now: at };
     let text = match key.eval(&compiled.base, &scope) {
         Err(Miss::Unknown(_)) | Ok(Value::Null) => return Instance::Unknown,
         Err(Miss::Error(error)) => {

@@ -13,20 +13,14 @@ const SECOND: i64 = 1_000_000;
 /// midnight is ignored, because the sender may have known only the date.
 fn sent_at(compiled: &Compiled, signal: &Signal) -> Option<Time> {
     let compares = matches!(compiled.reentry, Reentry::AfterExit { .. });
-    let time = signal
-        .time
-        .filter(|_| compares && !is_internal(&signal.kind))?;
+    let time = signal.time.filter(|_| compares && !is_internal(&signal.kind))?;
     let instant = jiff::Timestamp::from_microsecond(time.0).ok()?;
     let is_midnight =
         |zone: &TimeZone| zone.to_datetime(instant).time() == jiff::civil::Time::midnight();
     let base = &compiled.base;
     let is_day = is_midnight(&TimeZone::UTC)
         || is_midnight(&base.zone)
-        || base
-            .formats
-            .workspace_zone
-            .as_ref()
-            .is_some_and(is_midnight);
+        || base.formats.workspace_zone.as_ref().is_some_and(is_midnight);
     (!is_day).then_some(time)
 }
 

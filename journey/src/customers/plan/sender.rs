@@ -6,13 +6,8 @@ use crate::signal::Signal;
 use crate::value::Value;
 
 /// The signals about one message. `email.unsubscribed` is about the customer, and reaches all their executions.
-const ABOUT_A_MESSAGE: [&str; 5] = [
-    "email.sent",
-    "email.bounced",
-    "email.complained",
-    "email.opened",
-    "email.clicked",
-];
+const ABOUT_A_MESSAGE: [&str; 5] =
+    ["email.sent", "email.bounced", "email.complained", "email.opened", "email.clicked"];
 
 /// The instance of this journey that sent the email, if the signal names one.
 pub(super) fn instance(signal: &Signal, journey: &str) -> Option<Instance> {

@@ -164,14 +164,7 @@ impl DecisionPart {
         run: u32,
         fate: BareFate,
     ) -> DecisionPart {
-        DecisionPart {
-            journey,
-            instance,
-            run,
-            origin: None,
-            events: Vec::new(),
-            fate: Some(fate),
-        }
+        DecisionPart { journey, instance, run, origin: None, events: Vec::new(), fate: Some(fate) }
     }
 
     /// The input's effect on this execution, as reported in the receipt.
@@ -180,9 +173,7 @@ impl DecisionPart {
         match &self.fate {
             Some(BareFate::Ended) => Fate::Ended,
             Some(BareFate::Held) => Fate::Held,
-            Some(BareFate::Refused(reason)) => Fate::Refused {
-                reason: reason.clone(),
-            },
+            Some(BareFate::Refused(reason)) => Fate::Refused { reason: reason.clone() },
             None if self.unmatched().is_some() => Fate::Unmatched,
             None => fate(&self.events),
         }

@@ -172,10 +172,9 @@ impl Context<'_> {
         }
         let fingerprint = watchers.fingerprint(self.moment.level);
         let missing = match self.activity.filter(|found| found.watchers == fingerprint) {
-            _ if self.living().is_none() => Activity {
-                watchers: fingerprint,
-                ..Activity::default()
-            },
+            _ if self.living().is_none() => {
+                Activity { watchers: fingerprint, ..Activity::default() }
+            }
             Some(found) => found.clone().without(&customer.activity),
             None => return Err(Need::Activity),
         };
@@ -190,15 +189,7 @@ impl Context<'_> {
     /// again and may use another entry rule.
     pub(super) fn reserve(&self, planned: &[PlanPart], at: Time) -> Result<(), Need> {
         for part in planned {
-            let PlanPart::Enter {
-                journey,
-                instance,
-                run,
-                cap: total,
-                daily,
-                ..
-            } = part
-            else {
+            let PlanPart::Enter { journey, instance, run, cap: total, daily, .. } = part else {
                 continue;
             };
             for (cap, day) in [(daily, Some(at)), (total, None)] {

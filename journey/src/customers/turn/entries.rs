@@ -19,13 +19,7 @@ use std::sync::Arc;
 
 /// The running execution that a part of a plan is for.
 fn execution<'a>(context: &Context<'a>, part: &PlanPart) -> Option<&'a Arc<Execution>> {
-    let PlanPart::Existing {
-        journey,
-        instance,
-        run,
-        ..
-    } = part
-    else {
+    let PlanPart::Existing { journey, instance, run, .. } = part else {
         return None;
     };
     let mut all = context.record?.executions.iter();
@@ -62,15 +56,11 @@ pub(super) fn set_aside(
         } else if Feature::WaitingEntries.is_available_at(context.moment.level)
             && matches!(part, PlanPart::Refused { reason, .. } if reason == REFUSES_ENTRIES)
         {
-            change
-                .refused
-                .push((part.journey().to_owned(), pause.position));
+            change.refused.push((part.journey().to_owned(), pause.position));
         }
     }
     if signal.history {
-        planned
-            .iter_mut()
-            .for_each(|part| yield_to_waiting(context, &changes.customer, part));
+        planned.iter_mut().for_each(|part| yield_to_waiting(context, &changes.customer, part));
     }
     for journey in journeys {
         let Some(waiting) = waiting(context, changes, &journey, signal, planned) else {
@@ -84,11 +74,7 @@ pub(super) fn set_aside(
             .map(|(_, live)| live)
             .filter(|live| live.starts_on(&signal.kind) || live.names(&signal.kind));
         let is_named = live.is_some();
-        let share = if is_named && waiting.entry.is_none() {
-            1
-        } else {
-            2
-        };
+        let share = if is_named && waiting.entry.is_none() { 1 } else { 2 };
         let sizes = || customer.waiting_for(&journey).map(|w| w.signal.size());
         let (count, bytes) = (sizes().count(), sizes().sum::<usize>() + signal.size());
         let fits = count == 0
@@ -105,26 +91,18 @@ pub(super) fn set_aside(
         if fits {
             change.added.push(waiting);
             if planned.iter().all(|part| part.journey() != journey) {
-                changes
-                    .parts
-                    .push(DecisionPart::bare(journey, None, 0, BareFate::Held));
+                changes.parts.push(DecisionPart::bare(journey, None, 0, BareFate::Held));
             }
         } else if let Some(live) = live {
             let may_move = waiting.entry.is_none() || live.moves_on(&signal.kind);
-            let last = customer
-                .waiting_for(&journey)
-                .filter(|w| w.entry.is_some() || w.is_gap())
-                .last();
+            let last =
+                customer.waiting_for(&journey).filter(|w| w.entry.is_some() || w.is_gap()).last();
             if may_move && last.is_some_and(|w| !w.is_gap()) {
                 change.added.push(waiting.into_gap());
             }
             let reason =
                 format!("held queue full: {count} of the customer's signals are already waiting");
-            planned.push(PlanPart::Refused {
-                journey,
-                instance: None,
-                reason,
-            });
+            planned.push(PlanPart::Refused { journey, instance: None, reason });
         }
     }
     changes.add_entries(change);
@@ -133,13 +111,7 @@ pub(super) fn set_aside(
 /// Refuses an entry from imported history if the customer already has a live entry queued for the same journey and instance. The
 /// live entry takes priority: had the journey not been paused, it would already have started a run.
 fn yield_to_waiting(context: &Context<'_>, customer: &Customer, part: &mut PlanPart) {
-    let PlanPart::Enter {
-        journey,
-        instance,
-        version,
-        ..
-    } = &*part
-    else {
+    let PlanPart::Enter { journey, instance, version, .. } = &*part else {
         return;
     };
     let Some(version) = context.catalog.version(journey, *version) else {
@@ -149,9 +121,7 @@ fn yield_to_waiting(context: &Context<'_>, customer: &Customer, part: &mut PlanP
         Instance::Known(known) => known == *instance,
         Instance::Unknown | Instance::Wrong(_) => instance.is_none(),
     };
-    let is_waiting = customer
-        .waiting_for(journey)
-        .any(|w| w.entry.is_some() && is_same(w));
+    let is_waiting = customer.waiting_for(journey).any(|w| w.entry.is_some() && is_same(w));
     if is_waiting {
         *part = PlanPart::Refused {
             journey: journey.clone(),
@@ -189,10 +159,7 @@ fn waiting(
     };
     let waiting = Waiting {
         journey: journey.to_owned(),
-        signal: Signal {
-            time: signal.time.and(Some(occurred)),
-            ..signal.clone()
-        },
+        signal: Signal { time: signal.time.and(Some(occurred)), ..signal.clone() },
         entry: (enters || may_enter).then(|| catalog.pause(journey).position),
         received: parts()
             .filter(|_| signal.history)
@@ -201,12 +168,10 @@ fn waiting(
         at: arrival,
     };
     let would_waste = |run: &Arc<Execution>| {
-        catalog
-            .version(journey, run.version)
-            .is_some_and(|version| {
-                let after = after_backlog(&version, run, customer, at);
-                (may_enter && after.is_ended()) || is_early(&version, customer, &after, &waiting)
-            })
+        catalog.version(journey, run.version).is_some_and(|version| {
+            let after = after_backlog(&version, run, customer, at);
+            (may_enter && after.is_ended()) || is_early(&version, customer, &after, &waiting)
+        })
     };
     let waits = enters
         || match customer.waiting_for(journey).next() {
@@ -226,10 +191,7 @@ fn waiting(
 /// When a timer would have fired had its journey not been paused, for use as its event time. Returns `None` unless the customer
 /// still has queued signals for this run.
 pub(super) fn timer_time(changes: &Changes, run: &Execution, input: Input<'_>) -> Option<Time> {
-    let next = changes
-        .customer
-        .waiting_for(&run.journey)
-        .find(|w| w.is_new_to(run))?;
+    let next = changes.customer.waiting_for(&run.journey).find(|w| w.is_new_to(run))?;
     let timer = match input {
         Input::Timer { .. } if !changes.moment.history => next_timer(run)?,
         Input::Release(_) => first_overdue(run)?,
@@ -256,13 +218,7 @@ pub(super) fn release(
             executions: record.executions,
         };
         let step = queue.next_step()?;
-        Some((
-            record
-                .customer
-                .waiting_for(journey)
-                .nth(step.index as usize)?,
-            step,
-        ))
+        Some((record.customer.waiting_for(journey).nth(step.index as usize)?, step))
     });
     let Some((waiting, mut step)) = next else {
         return Ok(Prepared::Done(Outcome::Unchanged));
@@ -271,18 +227,11 @@ pub(super) fn release(
     let planned = plan(context, &customer, waiting, &step);
     context.reserve(&planned, at)?;
     step.started = planned.iter().find_map(|part| started(context, part));
-    let moment = Moment {
-        at,
-        level,
-        waited: true,
-        ..Moment::of(&waiting.signal, waiting.at.min(at))
-    };
+    let moment =
+        Moment { at, level, waited: true, ..Moment::of(&waiting.signal, waiting.at.min(at)) };
     let mut changes = Changes::new(customer, moment);
     changes.change.activity = recalled;
-    changes.add_entries(EntryChange {
-        taken: Some(step),
-        ..EntryChange::default()
-    });
+    changes.add_entries(EntryChange { taken: Some(step), ..EntryChange::default() });
     let purpose = Purpose::Waited(Box::new(waiting.signal.clone()));
     Ok(Prepared::Ask(Turn::new(purpose, changes, planned)))
 }
@@ -294,10 +243,7 @@ fn plan(
     step: &Taken,
 ) -> Vec<PlanPart> {
     let (journey, at) = (&waiting.journey, context.moment.at);
-    let signal = Signal {
-        time: Some(waiting.occurred()),
-        ..waiting.signal.clone()
-    };
+    let signal = Signal { time: Some(waiting.occurred()), ..waiting.signal.clone() };
     let is_full = |journey: &str, cap: &_| context.fetched.is_full(journey, cap);
     let mut planned = plan_journey(context.catalog, customer, journey, &signal, at, &is_full);
     planned.retain(|part| match part {
@@ -338,9 +284,7 @@ fn objection(
     let (now, signal) = (context.moment.at, &waiting.signal);
     let is_undone =
         |(audience, joined)| customer.audiences.is_member(Key::of(audience), now) != joined;
-    let mut later = customer
-        .waiting_for(&waiting.journey)
-        .filter(|w| w.at >= waiting.at);
+    let mut later = customer.waiting_for(&waiting.journey).filter(|w| w.at >= waiting.at);
     if waiting.entry? < context.catalog.pause(&waiting.journey).discarded {
         Some("the entry waited while the journey was paused, and was discarded")
     } else if later.any(Waiting::is_gap) {

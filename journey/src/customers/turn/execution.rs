@@ -32,51 +32,24 @@ impl Question {
     /// instead.
     pub(super) fn of(part: PlanPart, known: &mut Vec<DecisionPart>) -> Option<Question> {
         let (execution, start) = match part {
-            PlanPart::Existing {
-                journey,
-                instance,
-                run,
-                ..
-            } => (ExecutionKey::new(journey, instance, run), None),
-            PlanPart::Enter {
-                journey,
-                version,
-                instance,
-                run,
-                stage,
-                ..
-            } => (
+            PlanPart::Existing { journey, instance, run, .. } => {
+                (ExecutionKey::new(journey, instance, run), None)
+            }
+            PlanPart::Enter { journey, version, instance, run, stage, .. } => (
                 ExecutionKey::new(journey, instance.clone(), run),
-                Some(Start {
-                    version,
-                    instance,
-                    run,
-                    stage,
-                }),
+                Some(Start { version, instance, run, stage }),
             ),
-            PlanPart::Refused {
-                journey,
-                instance,
-                reason,
-            } => {
+            PlanPart::Refused { journey, instance, reason } => {
                 let fate = BareFate::Refused(reason);
                 known.push(DecisionPart::bare(journey, instance, 0, fate));
                 return None;
             }
-            PlanPart::Ended {
-                journey,
-                instance,
-                run,
-            } => {
+            PlanPart::Ended { journey, instance, run } => {
                 known.push(DecisionPart::bare(journey, instance, run, BareFate::Ended));
                 return None;
             }
         };
-        Some(Question {
-            execution,
-            start,
-            touched: false,
-        })
+        Some(Question { execution, start, touched: false })
     }
 }
 
@@ -87,9 +60,7 @@ pub(super) fn prepare(
     key: &ExecutionKey,
     input: Input<'_>,
 ) -> Result<Prepared, Need> {
-    let ExecutionKey {
-        journey, instance, ..
-    } = key.clone();
+    let ExecutionKey { journey, instance, .. } = key.clone();
     let unsettled = |run| {
         let mut all = context.record?.executions.iter();
         all.find(|e| e.is_run(&journey, &instance, run))
@@ -150,9 +121,7 @@ pub(super) fn prepare(
     if let Some(time) = unsettled(run).and_then(|run| entries::timer_time(&changes, run, input)) {
         changes.moment.occurred = time;
     }
-    let released = unsettled(run)
-        .filter(|_| matches!(input, Input::Release(_)))
-        .cloned();
+    let released = unsettled(run).filter(|_| matches!(input, Input::Release(_))).cloned();
     let mut with_times = None;
     if (context.moment.history || matches!(input, Input::Release(_)))
         && let Some((state, compiled)) =
@@ -163,12 +132,7 @@ pub(super) fn prepare(
         customer.activity.times = context.fetched.times.clone().ok_or(Need::Times(wanted))?;
         with_times = Some(Arc::new(customer));
     }
-    let part = PlanPart::Existing {
-        journey,
-        instance,
-        run,
-        version,
-    };
+    let part = PlanPart::Existing { journey, instance, run, version };
     let mut turn = Turn::new(purpose, changes, vec![part]);
     turn.assigned = with_times;
     turn.released = released;
@@ -207,21 +171,14 @@ pub fn decide(
     if let (Some(start), Some(signal)) = (start, input.and_then(Input::signal)) {
         // Imported history can start a run while the journey is paused. Ignore the pause, so that the run makes its first
         // automatic moves at their historical time.
-        let moment = Moment {
-            gate: rules::Gate::Open,
-            ..moment
-        };
+        let moment = Moment { gate: rules::Gate::Open, ..moment };
         events = enter::start(compiled, start, customer, signal, moment);
         after = Execution::replay(&events).map(Arc::new);
     } else if let Some(state) = &mut after {
         if let (Some(target), Some(Input::Command(_, command))) = (target, input)
             && let CommandKind::Migrate(migration) = &command.what
         {
-            let versions = Versions {
-                migration,
-                old: compiled,
-                new: &target.compiled,
-            };
+            let versions = Versions { migration, old: compiled, new: &target.compiled };
             events = rules::migrate(versions, state, customer, command, &target.filled, moment)?;
             events.iter().for_each(|e| evolve(Arc::make_mut(state), e));
         } else {

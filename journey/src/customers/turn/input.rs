@@ -19,11 +19,7 @@ pub struct ExecutionKey {
 
 impl ExecutionKey {
     pub fn new(journey: String, instance: Option<String>, run: u32) -> ExecutionKey {
-        ExecutionKey {
-            journey,
-            instance,
-            run,
-        }
+        ExecutionKey { journey, instance, run }
     }
 
     pub fn of(state: &Execution) -> ExecutionKey {
@@ -45,12 +41,7 @@ pub enum Input<'a> {
     /// An operator's command. Run 0 stands for the latest run.
     Command(&'a ExecutionKey, &'a Command),
     /// A timer is due.
-    Timer {
-        execution: &'a ExecutionKey,
-        visit: u32,
-        place: &'a str,
-        round: u32,
-    },
+    Timer { execution: &'a ExecutionKey, visit: u32, place: &'a str, round: u32 },
     /// An attempt at an action has ended.
     ActionResult {
         execution: &'a ExecutionKey,
@@ -77,12 +68,7 @@ pub enum Input<'a> {
 
 impl<'a> Input<'a> {
     pub fn timer(execution: &'a ExecutionKey, timer: &'a Timer) -> Input<'a> {
-        Input::Timer {
-            execution,
-            visit: timer.visit,
-            place: &timer.place,
-            round: timer.round,
-        }
+        Input::Timer { execution, visit: timer.visit, place: &timer.place, round: timer.round }
     }
 
     /// The signal that the executions receive, if any.
@@ -95,13 +81,9 @@ impl<'a> Input<'a> {
 
     pub fn migration(self) -> Option<&'a Migration> {
         match self {
-            Input::Command(
-                _,
-                Command {
-                    what: CommandKind::Migrate(migration),
-                    ..
-                },
-            ) => Some(migration),
+            Input::Command(_, Command { what: CommandKind::Migrate(migration), .. }) => {
+                Some(migration)
+            }
             _ => None,
         }
     }
@@ -110,26 +92,12 @@ impl<'a> Input<'a> {
     pub fn for_execution(self) -> decide::Input<'a> {
         match self {
             Input::Command(_, command) => decide::Input::Command(command),
-            Input::Timer {
-                visit,
-                place,
-                round,
-                ..
-            } => decide::Input::Timer {
-                visit,
-                place,
-                round,
-            },
-            Input::ActionResult {
-                action,
-                attempt,
-                result,
-                ..
-            } => decide::Input::ActionResult {
-                action,
-                attempt,
-                result: result.clone(),
-            },
+            Input::Timer { visit, place, round, .. } => {
+                decide::Input::Timer { visit, place, round }
+            }
+            Input::ActionResult { action, attempt, result, .. } => {
+                decide::Input::ActionResult { action, attempt, result: result.clone() }
+            }
             Input::Release(_) => decide::Input::Release,
             _ => (self.signal()).map_or(decide::Input::Customer, decide::Input::Signal),
         }
@@ -149,11 +117,7 @@ pub struct Delivery<'a> {
 impl<'a> Delivery<'a> {
     /// A signal that links nothing and reaches all executions.
     pub fn of(signal: &'a Signal) -> Delivery<'a> {
-        Delivery {
-            signal,
-            conflicts: None,
-            only: None,
-        }
+        Delivery { signal, conflicts: None, only: None }
     }
 
     /// The signal without the identifiers that linking drops, and the notes about linking for its receipt.
@@ -173,13 +137,7 @@ impl<'a> Delivery<'a> {
     }
 
     pub(super) fn reaches(self, part: &PlanPart) -> bool {
-        let PlanPart::Existing {
-            journey,
-            instance,
-            run,
-            ..
-        } = part
-        else {
+        let PlanPart::Existing { journey, instance, run, .. } = part else {
             return true;
         };
         (self.only).is_none_or(|only| only.iter().any(|e| e.is_run(journey, instance, *run)))

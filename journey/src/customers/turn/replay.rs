@@ -46,12 +46,7 @@ impl Replay {
             _ if timers.all(|timer| timer.replay_at.is_none()) => return None,
             Input::EndHistory => {}
             Input::Signal(sent) => replay.until = sent.signal.time.filter(|_| sent.signal.history),
-            Input::Timer {
-                execution,
-                visit,
-                place,
-                ..
-            } => {
+            Input::Timer { execution, visit, place, .. } => {
                 let mut timers = executions.iter().find(|e| execution.is(e))?.timers.iter();
                 timers.find(|t| t.replay_at.is_none() && t.visit == visit && t.place == place)?;
                 replay.only = Some(execution.clone());
@@ -82,10 +77,6 @@ impl Replay {
             woken.push(ExecutionKey::of(state));
             (state, None, Moment::now(now))
         };
-        Some(Overdue {
-            execution: ExecutionKey::of(state),
-            timer,
-            moment,
-        })
+        Some(Overdue { execution: ExecutionKey::of(state), timer, moment })
     }
 }

@@ -48,10 +48,7 @@ impl Queue<'_> {
         }
         let (catalog, customer) = (self.catalog, self.customer);
         let queue = Vec::from_iter(customer.waiting_for(self.journey));
-        let mut step = Taken {
-            journey: self.journey.to_owned(),
-            ..Taken::default()
-        };
+        let mut step = Taken { journey: self.journey.to_owned(), ..Taken::default() };
         if catalog.state(self.journey) == JourneyState::Dropped {
             (step.spends_entry, step.removed) = (queue.first()?.entry.is_some(), vec![0]);
             return Some(step);
@@ -60,21 +57,14 @@ impl Queue<'_> {
         // For each run: its version, the index of the last signal that `is_urgent` for it (computed on demand), and
         // whether an earlier signal is staying queued for it.
         let mut runs = Vec::from_iter(self.runs().filter_map(|run| {
-            Some((
-                run,
-                catalog.version(self.journey, run.version)?,
-                None,
-                false,
-            ))
+            Some((run, catalog.version(self.journey, run.version)?, None, false))
         }));
         // The instance keys of the entry signals that must stay queued. Later signals for those instances stay too, for the runs
         // that the entries will start.
         let mut entering: Vec<Option<String>> = Vec::new();
         for (waiting, index) in queue.iter().zip(0..) {
             let instance = instance(&live, customer, waiting);
-            let follows_entry = entering
-                .iter()
-                .any(|i| instance.is_none() || *i == instance);
+            let follows_entry = entering.iter().any(|i| instance.is_none() || *i == instance);
             let mut stays = follows_entry;
             for (run, version, last_urgent, is_delayed) in &mut runs {
                 if !is_for(version, customer, run, waiting) {
@@ -121,12 +111,7 @@ pub fn can_release(
     journey: &str,
     executions: &[Arc<Execution>],
 ) -> bool {
-    let queue = Queue {
-        catalog,
-        customer,
-        journey,
-        executions,
-    };
+    let queue = Queue { catalog, customer, journey, executions };
     queue.next_step().is_some()
 }
 
@@ -139,15 +124,8 @@ pub fn is_catching_up(
     executions: &[Arc<Execution>],
 ) -> bool {
     let journey = &execution.journey;
-    let queue = Queue {
-        catalog,
-        customer,
-        journey,
-        executions,
-    };
-    customer
-        .waiting_for(journey)
-        .any(|w| w.is_new_to(execution))
+    let queue = Queue { catalog, customer, journey, executions };
+    customer.waiting_for(journey).any(|w| w.is_new_to(execution))
         && (!queue.is_open() || queue.next_step().is_some())
 }
 
@@ -161,11 +139,7 @@ pub(crate) fn unpaused_due(run: &Execution, timer: &Timer, arrival: Time) -> Tim
         true => &run.started,
         false => &run.visit.began,
     };
-    let delay = if arrival <= began.at {
-        began.at.since(began.occurred).0
-    } else {
-        0
-    };
+    let delay = if arrival <= began.at { began.at.since(began.occurred).0 } else { 0 };
     timer.due.plus(Span(-delay))
 }
 
@@ -185,10 +159,8 @@ pub(crate) fn is_early(
         return false;
     };
     let comes_first = |timer: &Timer| {
-        !matches!(
-            timer.kind,
-            TimerKind::Repeat | TimerKind::Reminder | TimerKind::Stalled
-        ) && timer.replay_at.is_none()
+        !matches!(timer.kind, TimerKind::Repeat | TimerKind::Reminder | TimerKind::Stalled)
+            && timer.replay_at.is_none()
             && unpaused_due(run, timer, waiting.at) <= time
     };
     let mut actions = run.owed.iter().map(|owed| &owed.action);
@@ -213,9 +185,8 @@ fn is_used(version: &Compiled, customer: &Customer, run: &Execution, waiting: &W
     if !version.listens.contains(kind) {
         return waiting.entry.is_none() && version.names(kind);
     }
-    let mut ways = stage_named(version, &run.visit.stage)
-        .into_iter()
-        .flat_map(|stage| &stage.transitions);
+    let mut ways =
+        stage_named(version, &run.visit.stage).into_iter().flat_map(|stage| &stage.transitions);
     ways.any(|way| !matches!(way.trigger, Trigger::Any(_)) && names(&way.trigger, kind))
         || would_move(version, customer, run, waiting)
 }
@@ -251,10 +222,7 @@ impl Compiled {
     /// Whether an exit rule, or a trigger other than `idle`, names this type.
     pub(crate) fn moves_on(&self, kind: &str) -> bool {
         let mut ways = self.stages.iter().flat_map(|stage| &stage.transitions);
-        self.exit
-            .iter()
-            .flat_map(|exit| &exit.on)
-            .any(|on| on == kind)
+        self.exit.iter().flat_map(|exit| &exit.on).any(|on| on == kind)
             || ways.any(|way| way.idle().is_none() && names(&way.trigger, kind))
     }
 }

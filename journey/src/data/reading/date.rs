@@ -100,13 +100,7 @@ impl StoredDate {
     }
 
     fn of_local(local: DateTime, has_time: bool) -> StoredDate {
-        StoredDate {
-            local,
-            zone: None,
-            instant: None,
-            has_year: true,
-            has_time,
-        }
+        StoredDate { local, zone: None, instant: None, has_year: true, has_time }
     }
 
     fn of_instant(instant: Timestamp, zone: TimeZone) -> StoredDate {
@@ -224,10 +218,7 @@ fn from_text(text: &str, zone: &TimeZone) -> Option<StoredDate> {
     let yearless = text.strip_prefix("--").or(text.strip_prefix("0000-"));
     if let Some(rest) = yearless {
         let day: Date = format!("{LEAP_YEAR}-{rest}").parse().ok()?;
-        return Some(StoredDate {
-            has_year: false,
-            ..StoredDate::of_day(day)
-        });
+        return Some(StoredDate { has_year: false, ..StoredDate::of_day(day) });
     }
     match Pieces::parse(text) {
         Ok(pieces) => from_iso(&pieces, zone),

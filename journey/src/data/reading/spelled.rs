@@ -35,10 +35,7 @@ pub(super) fn read(text: &str) -> Option<(DateTime, bool, Option<Offset>)> {
     if text.len() > MAX_BYTES {
         return None;
     }
-    let text = text
-        .replace(',', " ")
-        .replace("UTC", "+0000")
-        .replace("GMT", "+0000");
+    let text = text.replace(',', " ").replace("UTC", "+0000").replace("GMT", "+0000");
     let starts_with = |date: &&str| strtime::BrokenDownTime::parse_prefix(date, &text).is_ok();
     let mut formats = DATES
         .into_iter()
@@ -46,9 +43,6 @@ pub(super) fn read(text: &str) -> Option<(DateTime, bool, Option<Offset>)> {
         .flat_map(|date| TIMES.map(|time| [date, time].concat()));
     let parsed = formats.find_map(|format| strtime::parse(format, &text).ok())?;
     // Require a four-digit year, because any part of `01/02/03` could be the year.
-    let local = parsed
-        .to_datetime()
-        .ok()
-        .filter(|local| local.year() >= 1000)?;
+    let local = parsed.to_datetime().ok().filter(|local| local.year() >= 1000)?;
     Some((local, parsed.hour().is_some(), parsed.offset()))
 }

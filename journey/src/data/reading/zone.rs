@@ -108,9 +108,7 @@ pub fn precise_instant(local: DateTime, zone: &TimeZone) -> Result<jiff::Timesta
         // Applying the later offset gives an instant just before the clocks change, so the next transition is the end
         // of the gap.
         AmbiguousOffset::Gap { after, .. } => after.to_timestamp(local).map(|before| {
-            zone.following(before)
-                .next()
-                .map_or(before, |change| change.timestamp())
+            zone.following(before).next().map_or(before, |change| change.timestamp())
         }),
     }
 }

@@ -11,12 +11,9 @@ pub(super) fn read(json: &[u8]) -> Result<Value, String> {
     let text = std::str::from_utf8(json)
         .map_err(|e| format!("the JSON is not UTF-8 from byte {} on", e.valid_up_to()))?;
     let mut reader = serde_json::Deserializer::from_str(text);
-    let value = Level(0)
-        .deserialize(&mut reader)
-        .map_err(|e| format!("the JSON cannot be read: {e}"))?;
-    reader
-        .end()
-        .map_err(|e| format!("the JSON cannot be read: {e}"))?;
+    let value =
+        Level(0).deserialize(&mut reader).map_err(|e| format!("the JSON cannot be read: {e}"))?;
+    reader.end().map_err(|e| format!("the JSON cannot be read: {e}"))?;
     if has_huge_double(&value)
         && let Some(number) = too_large(text)
     {
@@ -89,9 +86,7 @@ impl<'de> DeserializeSeed<'de> for Level {
 impl Level {
     fn down<E: Error>(self) -> Result<Level, E> {
         if self.0 >= MAX_JSON_DEPTH {
-            return Err(E::custom(format_args!(
-                "it nests deeper than {MAX_JSON_DEPTH} levels"
-            )));
+            return Err(E::custom(format_args!("it nests deeper than {MAX_JSON_DEPTH} levels")));
         }
         Ok(Level(self.0 + 1))
     }
@@ -125,11 +120,7 @@ impl<'de> Visitor<'de> for Level {
     }
 
     fn visit_f64<E: Error>(self, v: f64) -> Result<Value, E> {
-        if v.is_finite() {
-            Ok(Value::Double(v))
-        } else {
-            Err(E::custom("a number is not finite"))
-        }
+        if v.is_finite() { Ok(Value::Double(v)) } else { Err(E::custom("a number is not finite")) }
     }
 
     fn visit_str<E>(self, v: &str) -> Result<Value, E> {
@@ -262,10 +253,7 @@ mod tests {
             "{\"a\":[1,{\"b\":null}],\"c\":\"\u{e9}\"}",
         ];
         for json in cases {
-            assert_eq!(
-                Value::from_json(json.as_bytes()).map(|v| v.to_json()),
-                Ok(json.to_owned())
-            );
+            assert_eq!(Value::from_json(json.as_bytes()).map(|v| v.to_json()), Ok(json.to_owned()));
         }
     }
 
@@ -327,16 +315,10 @@ mod tests {
     #[test]
     fn times_durations_and_bytes_are_texts_in_json() {
         let cases = [
-            (
-                Value::Timestamp(Time(1_500_000)),
-                "\"1970-01-01T00:00:01.5Z\"",
-            ),
+            (Value::Timestamp(Time(1_500_000)), "\"1970-01-01T00:00:01.5Z\""),
             (Value::Duration(Span(90_000_000)), "\"90s\""),
             (Value::Duration(Span(-250_000)), "\"-0.25s\""),
-            (
-                Value::Bytes(b"any carnal pleas".to_vec()),
-                "\"YW55IGNhcm5hbCBwbGVhcw==\"",
-            ),
+            (Value::Bytes(b"any carnal pleas".to_vec()), "\"YW55IGNhcm5hbCBwbGVhcw==\""),
             (Value::Bytes(vec![]), "\"\""),
         ];
         for (value, json) in cases {

@@ -38,10 +38,7 @@ impl DecisionBuilder<'_> {
                 return;
             }
             AttemptResult::Deferred { error, next }
-            | AttemptResult::Postponed {
-                reason: error,
-                next,
-            } => {
+            | AttemptResult::Postponed { reason: error, next } => {
                 self.emit(EventKind::Attempted {
                     action: number,
                     // This attempt does not count, so the next one reuses its number.
@@ -66,11 +63,7 @@ impl DecisionBuilder<'_> {
             ActionOutcome::Failed { error } => Some(error.clone()),
             ActionOutcome::Done { .. } | ActionOutcome::Skipped { .. } => None,
         };
-        self.emit(EventKind::Settled {
-            action: number,
-            attempt,
-            outcome,
-        });
+        self.emit(EventKind::Settled { action: number, attempt, outcome });
         if let Some(error) = &error {
             let message = format!("action failed at attempt {attempt}: {error}");
             self.forget_failed();
@@ -117,10 +110,7 @@ impl DecisionBuilder<'_> {
             kind: ACTION_FAILED.to_owned(),
             time: Some(self.occurred),
             identifiers: vec![self.state.customer.clone()],
-            data: data
-                .into_iter()
-                .map(|(k, v)| (k.to_owned(), text(v)))
-                .collect(),
+            data: data.into_iter().map(|(k, v)| (k.to_owned(), text(v))).collect(),
             attributes: BTreeMap::new(),
             history: false,
             trace: self.trace,

@@ -68,11 +68,7 @@ impl DecisionBuilder<'_> {
 
 /// The entry that the last of `signals` satisfies, in addition to those already `satisfied`.
 fn newly_satisfied(signals: &[Entries], satisfied: Entries, order: &[usize]) -> Option<usize> {
-    let mut matching = Matching {
-        signals,
-        order,
-        owners: vec![None; order.len()],
-    };
+    let mut matching = Matching { signals, order, owners: vec![None; order.len()] };
     let last = signals.len().checked_sub(1)?;
     for signal in 0..last {
         matching.assign(signal, &mut !satisfied);

@@ -27,10 +27,7 @@ impl DecisionBuilder<'_> {
                 self.state.visit.stage
             )));
         }
-        Ok(By {
-            actor: command.actor.clone(),
-            reason: command.reason.clone(),
-        })
+        Ok(By { actor: command.actor.clone(), reason: command.reason.clone() })
     }
 
     pub(super) fn command(&mut self, command: &Command) -> Result<(), Refusal> {
@@ -60,11 +57,9 @@ impl DecisionBuilder<'_> {
                 self.each_failed(|this, action| this.skip_action(action, by.clone()))
             }
             CommandKind::ClaimTask { action, to } => self.claim_task(*action, to, by),
-            CommandKind::CompleteTask {
-                action,
-                result,
-                notes,
-            } => self.complete_task(*action, result, notes, &by),
+            CommandKind::CompleteTask { action, result, notes } => {
+                self.complete_task(*action, result, notes, &by)
+            }
             CommandKind::ClearIncident => self.clear_incident(by),
         }
     }
@@ -85,14 +80,7 @@ impl DecisionBuilder<'_> {
                 )));
             }
         }
-        self.go(
-            number,
-            Cause::Override(by),
-            MoveContext {
-                transition,
-                signal: None,
-            },
-        );
+        self.go(number, Cause::Override(by), MoveContext { transition, signal: None });
         // Automatic moves must not happen during a hold, or overtake waiting inputs.
         if !self.state.has_waiting() {
             self.settle(None);
@@ -107,23 +95,15 @@ impl DecisionBuilder<'_> {
                 holder.actor, holder.reason
             )));
         }
-        self.emit(EventKind::Held {
-            actor: by.actor,
-            reason: by.reason,
-        });
+        self.emit(EventKind::Held { actor: by.actor, reason: by.reason });
         Ok(())
     }
 
     fn resume(&mut self, by: By) -> Result<(), Refusal> {
         if self.state.status != Status::Held {
-            return Err(Refusal::new(
-                "it is not held: only a held execution can be resumed",
-            ));
+            return Err(Refusal::new("it is not held: only a held execution can be resumed"));
         }
-        self.emit(EventKind::Resumed {
-            actor: by.actor,
-            reason: by.reason,
-        });
+        self.emit(EventKind::Resumed { actor: by.actor, reason: by.reason });
         // Re-evaluate the conditions, which may have become true during the hold. If inputs are queued, `go_on` leaves that until
         // the last one is released.
         self.go_on();
@@ -160,16 +140,9 @@ fn unknown_stage(to: &str, stages: &[Stage]) -> String {
         Some(near) => format!("did you mean `{near}`?"),
         None => {
             let some: Vec<&str> = names().take(20).collect();
-            let more = if stages.len() > some.len() {
-                ", …"
-            } else {
-                ""
-            };
+            let more = if stages.len() > some.len() { ", …" } else { "" };
             format!("expected one of {}{more}", some.join(", "))
         }
     };
-    format!(
-        "this version has no stage {:?}: {hint}",
-        crate::problem::short(to)
-    )
+    format!("this version has no stage {:?}: {hint}", crate::problem::short(to))
 }

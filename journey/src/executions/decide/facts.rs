@@ -18,11 +18,8 @@ impl DecisionBuilder<'_> {
     pub(super) fn take_facts(&mut self, signal: &Signal) {
         let compiled = self.compiled;
         for (path, value) in facts_of(signal, compiled.facts.paths.iter()) {
-            let newest = self
-                .state
-                .facts
-                .get(&path)
-                .is_none_or(|known| self.occurred >= known.occurred);
+            let newest =
+                self.state.facts.get(&path).is_none_or(|known| self.occurred >= known.occurred);
             if !newest {
                 continue;
             }
@@ -42,15 +39,9 @@ impl DecisionBuilder<'_> {
     pub(super) fn take_early(&mut self, signal: &Signal) {
         let (compiled, customer) = (self.compiled, self.customer);
         let instance = self.state.instance.clone();
-        let brought: Vec<String> = facts_of(signal, compiled.facts.paths.iter())
-            .map(|(path, _)| path)
-            .collect();
-        let wanted: Vec<String> = compiled
-            .facts
-            .paths
-            .iter()
-            .map(ToString::to_string)
-            .collect();
+        let brought: Vec<String> =
+            facts_of(signal, compiled.facts.paths.iter()).map(|(path, _)| path).collect();
+        let wanted: Vec<String> = compiled.facts.paths.iter().map(ToString::to_string).collect();
         for early in counted(compiled, customer, instance.as_deref(), self.occurred) {
             let newer = early.occurred <= self.occurred && brought.contains(&early.path);
             let known = self.state.facts.get(&early.path).map(|fact| &fact.value);
@@ -83,17 +74,8 @@ impl DecisionBuilder<'_> {
 
     /// Like `set_fact`, with an explicit event time.
     pub(super) fn set_fact_of(&mut self, path: String, value: Value, occurred: Option<Time>) {
-        let changed = self
-            .state
-            .facts
-            .get(&path)
-            .is_none_or(|known| !known.value.same(&value));
-        self.emit(EventKind::Fact {
-            path,
-            value,
-            changed,
-            occurred,
-        });
+        let changed = self.state.facts.get(&path).is_none_or(|known| !known.value.same(&value));
+        self.emit(EventKind::Fact { path, value, changed, occurred });
         self.note_change(changed);
     }
 
@@ -181,17 +163,11 @@ impl DecisionBuilder<'_> {
     ) -> Result<(), String> {
         let depth = value.depth();
         if depth > limits::VALUE_DEPTH {
-            return Err(format!(
-                "nests {depth} levels: expected at most {}",
-                limits::VALUE_DEPTH
-            ));
+            return Err(format!("nests {depth} levels: expected at most {}", limits::VALUE_DEPTH));
         }
         let size = value.size();
         if size > limits::FACT_BYTES {
-            return Err(format!(
-                "has {size} bytes: expected at most {}",
-                limits::FACT_BYTES
-            ));
+            return Err(format!("has {size} bytes: expected at most {}", limits::FACT_BYTES));
         }
         let before = known.map_or(0, |known| name.len() + known.size());
         let after = self.state.size() - before + name.len() + size;
@@ -225,15 +201,9 @@ pub(super) fn fit(
         | (VariableKind::Bool, value @ Value::Bool(_)) => Ok(value),
         (VariableKind::Time, Value::String(text)) => {
             let text = crate::problem::short(&text);
-            Err(format!(
-                "is {text:?}: expected a time such as 2026-01-31T09:00:00+01:00"
-            ))
+            Err(format!("is {text:?}: expected a time such as 2026-01-31T09:00:00+01:00"))
         }
-        (kind, value) => Err(format!(
-            "is {}: expected {}",
-            name_of(&value),
-            expected(kind)
-        )),
+        (kind, value) => Err(format!("is {}: expected {}", name_of(&value), expected(kind))),
     }
 }
 

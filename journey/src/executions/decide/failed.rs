@@ -30,11 +30,7 @@ impl DecisionBuilder<'_> {
                 "{full}: retry it when some of them are settled"
             )));
         }
-        self.emit(EventKind::Retried {
-            action: number,
-            new_key,
-            by,
-        });
+        self.emit(EventKind::Retried { action: number, new_key, by });
         if !is_outdated {
             self.tell(&failed, "pending");
         }
@@ -88,13 +84,7 @@ impl DecisionBuilder<'_> {
                 limits::FAILED_ACTIONS,
                 limits::FAILED_BYTES
             );
-            self.emit(EventKind::Skipped {
-                action,
-                by: By {
-                    actor: SYSTEM.to_owned(),
-                    reason,
-                },
-            });
+            self.emit(EventKind::Skipped { action, by: By { actor: SYSTEM.to_owned(), reason } });
         }
     }
 
@@ -129,21 +119,13 @@ impl DecisionBuilder<'_> {
         Err(Refusal::new(if numbers.is_empty() {
             format!("action {number} has not failed: this execution has no failed actions")
         } else {
-            format!(
-                "action {number} has not failed: expected one of {}",
-                numbers.join(", ")
-            )
+            format!("action {number} has not failed: expected one of {}", numbers.join(", "))
         }))
     }
 
     /// Updates `action.<name>.status` for an action with an `await` name, and re-evaluates the conditions.
     fn tell(&mut self, failed: &Failed, status: &str) {
-        let Some(name) = failed
-            .action
-            .awaited
-            .as_ref()
-            .filter(|_| !self.state.is_ended())
-        else {
+        let Some(name) = failed.action.awaited.as_ref().filter(|_| !self.state.is_ended()) else {
             return;
         };
         self.set_fact(status_path(name), Value::String(status.to_owned()));

@@ -40,11 +40,9 @@ impl DecisionBuilder<'_> {
     /// Turns a new timer into a replay timer if history arms it and it is already overdue.
     pub(super) fn mark_overdue(&self, timer: Timer) -> Timer {
         match self.replay {
-            Some(replay) if timer.due <= replay.now => Timer {
-                replay_at: Some(timer.due.max(self.at)),
-                waits: replay.releasing,
-                ..timer
-            },
+            Some(replay) if timer.due <= replay.now => {
+                Timer { replay_at: Some(timer.due.max(self.at)), waits: replay.releasing, ..timer }
+            }
             _ => timer,
         }
     }

@@ -22,8 +22,7 @@ impl<'a> DecisionBuilder<'a> {
     /// The current stage's `idle` transitions that can still be taken in this visit.
     fn idle_transitions(&self) -> Vec<&'a Transition> {
         let all = self.stage().into_iter().flat_map(|s| &s.transitions);
-        all.filter(|way| way.idle().is_some() && !self.state.has_acted(&way.place))
-            .collect()
+        all.filter(|way| way.idle().is_some() && !self.state.has_acted(&way.place)).collect()
     }
 
     /// Restarts each `idle` trigger in the current stage for which the signal counts as activity.
@@ -101,9 +100,7 @@ impl<'a> DecisionBuilder<'a> {
                 break;
             }
             latest = Some(time);
-            due = period
-                .due(time, &self.compiled.base, &self.scope(None))
-                .unwrap_or(due);
+            due = period.due(time, &self.compiled.base, &self.scope(None)).unwrap_or(due);
         }
         latest
     }
@@ -120,13 +117,7 @@ impl<'a> DecisionBuilder<'a> {
         let Some(way) = ways.find(|way| stays && has_fired && way.place == timer.place) else {
             return;
         };
-        let times = self
-            .customer
-            .activity
-            .times
-            .get(&way.place)
-            .into_iter()
-            .flatten();
+        let times = self.customer.activity.times.get(&way.place).into_iter().flatten();
         let times = times.copied().chain(self.last_active(way).possible);
         let next = times.filter(|time| *time >= timer.due).min();
         if next > Some(until) {
@@ -156,11 +147,7 @@ impl<'a> DecisionBuilder<'a> {
                 let unchecked = overdue_since(rival, same).and(last.possible);
                 let since = Some(idle::since(rival, &same.place)).max(unchecked);
                 let is_same_stage = rival.visit.stage == self.state.visit.stage;
-                Some(if is_same_stage {
-                    since
-                } else {
-                    since.min(last.possible)
-                })
+                Some(if is_same_stage { since } else { since.min(last.possible) })
             });
             let time = checked.max().unwrap_or(last.possible).max(last.certain);
             self.count(way, time);
@@ -184,10 +171,9 @@ impl<'a> DecisionBuilder<'a> {
     /// Whether a timer belongs to an `idle` trigger that a waiting signal may restart.
     pub(super) fn may_be_restarted(&self, timer: &Timer) -> bool {
         let mut ways = self.stage().into_iter().flat_map(|s| &s.transitions);
-        ways.find(|way| way.place == timer.place)
-            .is_some_and(|way| {
-                let mut waiting = self.state.waiting.iter();
-                waiting.any(|signal| way.is_restarted_by(&signal.kind))
-            })
+        ways.find(|way| way.place == timer.place).is_some_and(|way| {
+            let mut waiting = self.state.waiting.iter();
+            waiting.any(|signal| way.is_restarted_by(&signal.kind))
+        })
     }
 }

@@ -49,20 +49,14 @@ impl DecisionBuilder<'_> {
     pub(crate) fn incident(&mut self, place: impl ToString, message: String) {
         let (place, open) = (place.to_string(), self.state.incident.as_ref());
         if !open.is_some_and(|i| i.place == place && i.message == message) {
-            self.emit(EventKind::Incident {
-                place,
-                message,
-                action: None,
-            });
+            self.emit(EventKind::Incident { place, message, action: None });
         }
     }
 
     /// Clears the incident, if any, that says `source` could not be evaluated at `place`.
     pub(super) fn computed(&mut self, place: &str, source: &str) {
-        let quotes_source = |text: &str| {
-            text.strip_prefix(source)
-                .is_some_and(|r| r.starts_with('`'))
-        };
+        let quotes_source =
+            |text: &str| text.strip_prefix(source).is_some_and(|r| r.starts_with('`'));
         let about = |i: &&Incident| {
             i.place == place
                 && matches!(Cause::of(i), Cause::Expression(text) if quotes_source(text))

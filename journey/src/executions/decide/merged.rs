@@ -72,9 +72,7 @@ impl Merging<'_> {
             DecisionBuilder::new(self.compiled, self.customer, state.clone(), self.moment);
         let mut rivals = Vec::new();
         for other in others {
-            let version = self
-                .catalog
-                .version(&other.state.journey, other.state.version);
+            let version = self.catalog.version(&other.state.journey, other.state.version);
             deciding.inherit(other, version.as_deref(), self.catalog);
             if other.is_rival && !deciding.is_of_the_past(other.state) {
                 rivals.extend(version.map(|version| (other.state, version)));
@@ -110,10 +108,7 @@ impl DecisionBuilder<'_> {
     ) {
         let state = other.state;
         if let (Some(hold), None) = (&state.hold, &self.state.hold) {
-            self.emit(EventKind::Held {
-                actor: hold.actor.clone(),
-                reason: hold.reason.clone(),
-            });
+            self.emit(EventKind::Held { actor: hold.actor.clone(), reason: hold.reason.clone() });
         }
         let mut patterns = BTreeMap::new();
         if other.is_rival {
@@ -146,10 +141,7 @@ impl DecisionBuilder<'_> {
         let experiments = state.experiments.iter();
         let experiments = experiments.map(|assigned| self.with_target(assigned, state, catalog));
         let inherited = Inherited {
-            from: Origin {
-                key: key.clone(),
-                run,
-            },
+            from: Origin { key: key.clone(), run },
             experiments: experiments.collect(),
             patterns,
             signal_times,
@@ -179,16 +171,10 @@ impl DecisionBuilder<'_> {
     /// Copies the facts and variables of `other` that are newer by event time.
     fn inherit_values(&mut self, other: &Execution) {
         let compiled = self.compiled;
-        let earliest = self
-            .is_of_the_past(other)
-            .then_some(self.state.started.occurred);
+        let earliest = self.is_of_the_past(other).then_some(self.state.started.occurred);
         for path in compiled.facts.paths.iter().map(ToString::to_string) {
             // Action results are not inherited, because they belong to the run that performed the action.
-            let Some(fact) = other
-                .facts
-                .get(&path)
-                .filter(|_| !path.starts_with("action."))
-            else {
+            let Some(fact) = other.facts.get(&path).filter(|_| !path.starts_with("action.")) else {
                 continue;
             };
             let known = self.state.facts.get(&path);
@@ -223,13 +209,7 @@ impl DecisionBuilder<'_> {
             return;
         };
         let known = self.state.vars.get(name);
-        let value = fit(
-            variable.kind,
-            value.clone(),
-            &self.compiled.base,
-            &self.state,
-        )
-        .ok();
+        let value = fit(variable.kind, value.clone(), &self.compiled.base, &self.state).ok();
         let Some(value) = value.filter(|value| self.room(name, value, known).is_ok()) else {
             return;
         };
@@ -237,11 +217,7 @@ impl DecisionBuilder<'_> {
             return;
         }
         if known.is_none_or(|known| !known.same(&value)) {
-            self.emit(EventKind::Variable {
-                name: name.clone(),
-                value,
-                changed: true,
-            });
+            self.emit(EventKind::Variable { name: name.clone(), value, changed: true });
             self.note_change(true);
         }
         self.emit(notes::since(name, since, true));

@@ -49,10 +49,7 @@ pub(crate) fn rehearse(
     moment: Moment,
 ) -> Result<(Vec<TimerChange>, Vec<Event>), Refusal> {
     let mut deciding = DecisionBuilder::new(versions.new, customer, state.clone(), moment);
-    let by = By {
-        actor: String::new(),
-        reason: String::new(),
-    };
+    let by = By { actor: String::new(), reason: String::new() };
     let timers = deciding.change_version(versions, state, filled, by)?;
     deciding.go_on();
     for _ in 0..limits::MOVES_IN_A_ROW {
@@ -99,21 +96,9 @@ impl DecisionBuilder<'_> {
             notes: notes::moved(versions, before),
             overdue: transfer.overdue,
             stalled: before.stalled && new.stalled_after.is_some(),
-            stages: if updates {
-                migration.stages.clone()
-            } else {
-                BTreeMap::new()
-            },
-            repeats: if updates {
-                actions::repeats(versions, before)
-            } else {
-                BTreeMap::new()
-            },
-            actions: if updates {
-                self.redefined(versions)
-            } else {
-                BTreeMap::new()
-            },
+            stages: if updates { migration.stages.clone() } else { BTreeMap::new() },
+            repeats: if updates { actions::repeats(versions, before) } else { BTreeMap::new() },
+            actions: if updates { self.redefined(versions) } else { BTreeMap::new() },
         })));
         for (place, progress) in &filled.notes {
             self.emit(progress.note(place));
@@ -126,10 +111,12 @@ impl DecisionBuilder<'_> {
         // definition.
         self.arm_reminders();
         let mut changes = timer_changes(before, &self.state, &transfer.places);
-        changes.extend(transfer.unscheduled.into_iter().map(|place| TimerChange {
-            place,
-            fate: TimerFate::Unscheduled,
-        }));
+        changes.extend(
+            transfer
+                .unscheduled
+                .into_iter()
+                .map(|place| TimerChange { place, fate: TimerFate::Unscheduled }),
+        );
         Ok(changes)
     }
 
@@ -141,8 +128,7 @@ impl DecisionBuilder<'_> {
         };
         for (path, fact) in &filled.facts {
             let known = self.state.facts.get(path).map(|fact| &fact.value);
-            self.room(path, &fact.value, known)
-                .map_err(|why| no_room(path, why))?;
+            self.room(path, &fact.value, known).map_err(|why| no_room(path, why))?;
             self.set_fact_of(path.clone(), fact.value.clone(), Some(fact.occurred));
         }
         for variable in &versions.new.variables {
@@ -151,12 +137,7 @@ impl DecisionBuilder<'_> {
             let Some(value) = filled.vars.get(name).or(known) else {
                 continue;
             };
-            let value = fit(
-                variable.kind,
-                value.clone(),
-                &versions.new.base,
-                &self.state,
-            );
+            let value = fit(variable.kind, value.clone(), &versions.new.base, &self.state);
             // Batches store this message, so it must not quote the customer's value.
             let value = value.map_err(|_| {
                 Refusal::new(format_args!(
@@ -165,13 +146,8 @@ impl DecisionBuilder<'_> {
                 ))
             })?;
             if known != Some(&value) {
-                self.room(name, &value, known)
-                    .map_err(|why| no_room(name, why))?;
-                self.emit(EventKind::Variable {
-                    name: name.clone(),
-                    value,
-                    changed: true,
-                });
+                self.room(name, &value, known).map_err(|why| no_room(name, why))?;
+                self.emit(EventKind::Variable { name: name.clone(), value, changed: true });
             }
         }
         for variable in new_variables(versions.old, versions.new).filter(|v| !needs_signals(v)) {
@@ -202,9 +178,7 @@ fn timer_changes(
     }
     let added = after.timers.iter();
     let added = added.filter(|new| !continued.contains(&new.place));
-    changes.extend(added.map(|new| TimerChange {
-        place: new.place.clone(),
-        fate: TimerFate::Added,
-    }));
+    changes
+        .extend(added.map(|new| TimerChange { place: new.place.clone(), fate: TimerFate::Added }));
     changes
 }

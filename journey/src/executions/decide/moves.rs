@@ -33,9 +33,7 @@ impl DecisionBuilder<'_> {
     /// Takes a transition. Without `to`, it runs its actions and stays in the stage.
     pub(super) fn take(&mut self, transition: &Transition, cause: Cause, signal: Option<&Signal>) {
         let Some(to) = transition.to else {
-            self.emit(EventKind::Acted {
-                place: transition.place.clone(),
-            });
+            self.emit(EventKind::Acted { place: transition.place.clone() });
             self.act(transition, signal);
             return;
         };
@@ -63,12 +61,7 @@ impl DecisionBuilder<'_> {
         }
         let visit = self.state.visit.number.saturating_add(1);
         let from = self.state.visit.stage.clone();
-        self.emit(EventKind::Moved {
-            from: from.clone(),
-            to: stage.name.clone(),
-            visit,
-            cause,
-        });
+        self.emit(EventKind::Moved { from: from.clone(), to: stage.name.clone(), visit, cause });
         self.announce_move(&from, why.signal);
         self.unsettled = true;
         self.arrive(why.signal);
@@ -121,10 +114,7 @@ impl DecisionBuilder<'_> {
         let place = || Place::parse(place).with(Item::Keep(name));
         match expression.eval(&self.compiled.base, &self.scope(signal)) {
             Ok(value) => match self.room(name, &value, self.state.kept.get(name)) {
-                Ok(()) => self.emit(EventKind::Kept {
-                    name: name.to_owned(),
-                    value,
-                }),
+                Ok(()) => self.emit(EventKind::Kept { name: name.to_owned(), value }),
                 Err(full) => self.incident(place(), format!("`{name}` {full}")),
             },
             // A missing value is not an error; there is just nothing to keep.
@@ -175,9 +165,7 @@ impl DecisionBuilder<'_> {
             match self.open_condition() {
                 Ok(Some(transition)) if self.wait_from_activity(transition) => {}
                 Ok(Some(transition)) if moves < limits::MOVES_IN_A_ROW => {
-                    let cause = Cause::Condition {
-                        place: transition.place.clone(),
-                    };
+                    let cause = Cause::Condition { place: transition.place.clone() };
                     let pattern = matches!(
                         transition.trigger,
                         Trigger::All { .. } | Trigger::Sequence { .. }
@@ -255,11 +243,7 @@ impl DecisionBuilder<'_> {
         let from = self.state.visit.began.at;
         for transition in &stage.transitions {
             match &transition.trigger {
-                Trigger::Absent {
-                    after: None,
-                    within,
-                    ..
-                }
+                Trigger::Absent { after: None, within, .. }
                 | Trigger::Idle { period: within, .. } => {
                     self.arm_wait(
                         visit,
@@ -271,28 +255,14 @@ impl DecisionBuilder<'_> {
                     );
                 }
                 Trigger::After(wait) => {
-                    self.arm_wait(
-                        visit,
-                        TimerKind::Delay,
-                        &transition.place,
-                        wait,
-                        from,
-                        signal,
-                    );
+                    self.arm_wait(visit, TimerKind::Delay, &transition.place, wait, from, signal);
                 }
                 Trigger::At(expression) => self.arm_at(transition, expression, signal),
                 _ => {}
             }
         }
         for repeat in &stage.repeats {
-            self.arm_wait(
-                visit,
-                TimerKind::Repeat,
-                &repeat.place,
-                &repeat.every,
-                from,
-                signal,
-            );
+            self.arm_wait(visit, TimerKind::Repeat, &repeat.place, &repeat.every, from, signal);
         }
         self.arm_reminders();
         if let Some(wait) = &stage.stalled_after {
@@ -416,21 +386,11 @@ impl DecisionBuilder<'_> {
                 self.rearm_wait(visit, TimerKind::Stalled, &stalled_place(&stage.name), wait);
             }
             for deadline in &stage.deadlines {
-                self.rearm_wait(
-                    visit,
-                    TimerKind::StageDeadline,
-                    &deadline.place,
-                    &deadline.after,
-                );
+                self.rearm_wait(visit, TimerKind::StageDeadline, &deadline.place, &deadline.after);
             }
         }
         for deadline in &compiled.deadlines {
-            self.rearm_wait(
-                0,
-                TimerKind::JourneyDeadline,
-                &deadline.place,
-                &deadline.after,
-            );
+            self.rearm_wait(0, TimerKind::JourneyDeadline, &deadline.place, &deadline.after);
         }
     }
 
@@ -455,11 +415,7 @@ impl DecisionBuilder<'_> {
         if wait.expression().is_none() {
             return;
         }
-        let from = if visit == 0 {
-            self.state.started.at
-        } else {
-            self.state.visit.began.at
-        };
+        let from = if visit == 0 { self.state.started.at } else { self.state.visit.began.at };
         let due = self.due_again(visit, place, |base| wait.due(from, base, &self.scope(None)));
         self.rearm_one(visit, kind, place, &wait.source, due);
     }
@@ -475,23 +431,18 @@ impl DecisionBuilder<'_> {
         let Ok(Some(due)) = self.due_or_incident(place, source, due) else {
             return;
         };
-        let (again, round) = match self
-            .state
-            .timers
-            .iter()
-            .find(|t| t.visit == visit && t.place == place)
-        {
-            Some(timer) => (
-                timer.due != due && !(timer.waits && self.due_stays),
-                timer.round.saturating_add(1),
-            ),
-            // No timer is armed. If the new due time is in the past, arm one only if it has not already fired in this visit,
-            // which `patterns` records. Journey deadlines have no such record, so they are re-armed only for a future time.
-            None => (
-                due > self.at || (visit != 0 && !self.state.patterns.contains_key(place)),
-                1,
-            ),
-        };
+        let (again, round) =
+            match self.state.timers.iter().find(|t| t.visit == visit && t.place == place) {
+                Some(timer) => (
+                    timer.due != due && !(timer.waits && self.due_stays),
+                    timer.round.saturating_add(1),
+                ),
+                // No timer is armed. If the new due time is in the past, arm one only if it has not already fired in this visit,
+                // which `patterns` records. Journey deadlines have no such record, so they are re-armed only for a future time.
+                None => {
+                    (due > self.at || (visit != 0 && !self.state.patterns.contains_key(place)), 1)
+                }
+            };
         if again && !pins::holds(&self.state, place, due) {
             self.arm(visit, kind, place, due, round);
         }
@@ -503,8 +454,7 @@ impl<'a> DecisionBuilder<'a> {
     /// because earlier releases could miss a condition becoming true.
     pub(super) fn is_left_behind(&self) -> bool {
         let (base, scope) = (&self.compiled.base, self.scope(None));
-        self.stage()
-            .is_some_and(|stage| awaits_condition(stage, &self.state, base, &scope))
+        self.stage().is_some_and(|stage| awaits_condition(stage, &self.state, base, &scope))
     }
 
     /// The current stage's first transition whose condition is true, and which has no trigger or one that has already

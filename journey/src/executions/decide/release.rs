@@ -39,11 +39,7 @@ impl DecisionBuilder<'_> {
         let imported_at = imported.map(|signal| Moment::of(signal, now).occurred);
         let timer = self.first_waiting_timer(imported_at);
         let until = imported_at.filter(|_| timer.is_none()).unwrap_or(now);
-        let replay = Replay {
-            now,
-            until,
-            releasing: true,
-        };
+        let replay = Replay { now, until, releasing: true };
         // Fire the timers that a history import left overdue only if inputs are queued. Otherwise the import is still running,
         // and will fire them itself.
         let overdue = next_replay(&self.state, until, |_| self.state.has_waiting());

@@ -15,9 +15,7 @@ impl DecisionBuilder<'_> {
     pub(super) fn arm_reminders(&mut self) {
         for reminder in self.stage().map_or(&[][..], |stage| &stage.reminders) {
             let schedule = self.schedule(reminder);
-            let replacement = schedule
-                .as_ref()
-                .and_then(|s| self.replacement(reminder, s));
+            let replacement = schedule.as_ref().and_then(|s| self.replacement(reminder, s));
             self.arm_reminder(reminder, schedule.as_ref(), replacement);
         }
     }
@@ -130,11 +128,9 @@ impl DecisionBuilder<'_> {
             (_, Some((due, round))) if armed != next => {
                 self.arm(visit, TimerKind::Reminder, place, due, round);
             }
-            (Some((_, round)), None) => self.emit(EventKind::TimerCancelled {
-                visit,
-                place: place.clone(),
-                round,
-            }),
+            (Some((_, round)), None) => {
+                self.emit(EventKind::TimerCancelled { visit, place: place.clone(), round })
+            }
             _ => {}
         }
     }

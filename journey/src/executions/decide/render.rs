@@ -21,12 +21,7 @@ use std::borrow::Cow;
 
 /// The path of the fact that holds how an awaited action ended: `action.<name>.status`.
 pub(crate) fn status_path(name: &str) -> String {
-    FactPath(vec![
-        "action".to_owned(),
-        name.to_owned(),
-        "status".to_owned(),
-    ])
-    .to_string()
+    FactPath(vec!["action".to_owned(), name.to_owned(), "status".to_owned()]).to_string()
 }
 
 /// The path of the fact that holds an awaited action's result: `action.<name>.result`.
@@ -50,9 +45,7 @@ fn fingerprint(action: &Action, to: &str, body: &[u8], signal: Option<&Signal>) 
     };
     let what = [action.place.as_str(), action.kind.word(), to].map(str::as_bytes);
     let parts = what.into_iter().chain(cause);
-    parts.fold(0, |hash, part| {
-        xxhash_rust::xxh3::xxh3_64_with_seed(part, hash)
-    })
+    parts.fold(0, |hash, part| xxhash_rust::xxh3::xxh3_64_with_seed(part, hash))
 }
 
 /// Why an action was not created.
@@ -123,10 +116,7 @@ impl DecisionBuilder<'_> {
         let (base, scope) = (&self.compiled.base, self.scope(signal));
         let (to, body) = if self.replay.is_some() {
             // Actions are skipped during a history import, so no body is needed and a missing value is not an incident.
-            let to = action
-                .to
-                .as_ref()
-                .and_then(|to| to.render(base, &scope).ok());
+            let to = action.to.as_ref().and_then(|to| to.render(base, &scope).ok());
             (to.unwrap_or_default(), b"{}".to_vec())
         } else {
             let round = self.state.facts.get(ROUND).map(|fact| &fact.value);
@@ -154,13 +144,7 @@ impl DecisionBuilder<'_> {
 
     pub(super) fn owes_too_much(&self, more: usize) -> Option<String> {
         let count = self.state.owed.len();
-        let bytes = self
-            .state
-            .owed
-            .iter()
-            .map(|o| o.action.body.len())
-            .sum::<usize>()
-            + more;
+        let bytes = self.state.owed.iter().map(|o| o.action.body.len()).sum::<usize>() + more;
         (count >= limits::OWED_ACTIONS || bytes > limits::OWED_BYTES).then(|| {
             format!(
                 "{count} are owed already, at most {} or {} bytes may be",
@@ -177,10 +161,7 @@ fn render(
     base: &Base,
     scope: &Scope<'_>,
 ) -> Result<(String, Vec<u8>), Miss> {
-    let to = action
-        .to
-        .as_ref()
-        .map_or(Ok(String::new()), |to| to.render(base, scope))?;
+    let to = action.to.as_ref().map_or(Ok(String::new()), |to| to.render(base, scope))?;
     let base = &*base_for(action, base, scope);
     let budget = &Budget::default();
     let mut body = fill(&action.body, base, scope, budget)?;
@@ -214,11 +195,8 @@ fn render(
     }
     let body = body.to_json().into_bytes();
     if body.len() > limits::ACTION_BYTES {
-        let text = format!(
-            "its body has {} bytes: expected at most {}",
-            body.len(),
-            limits::ACTION_BYTES
-        );
+        let text =
+            format!("its body has {} bytes: expected at most {}", body.len(), limits::ACTION_BYTES);
         return Err(Miss::Error(text));
     }
     Ok((to, body))
@@ -252,14 +230,8 @@ fn mark(
     scope: &Scope<'_>,
     budget: &Budget,
 ) -> Result<Marked, Miss> {
-    let marked = template
-        .mark_with(base, scope, &[], budget)
-        .map_err(Miss::Error)?;
-    if marked.missing.is_empty() {
-        Ok(marked)
-    } else {
-        Err(Miss::Unknown(marked.missing))
-    }
+    let marked = template.mark_with(base, scope, &[], budget).map_err(Miss::Error)?;
+    if marked.missing.is_empty() { Ok(marked) } else { Err(Miss::Unknown(marked.missing)) }
 }
 
 pub(super) fn fill(
@@ -276,15 +248,11 @@ pub(super) fn fill(
             Value::String(marked.fill_html(&marked.text)?.html)
         }
         Body::List(items) => Value::List(
-            items
-                .iter()
-                .map(|i| fill(i, base, scope, budget))
-                .collect::<Result<_, _>>()?,
+            items.iter().map(|i| fill(i, base, scope, budget)).collect::<Result<_, _>>()?,
         ),
         Body::Map(map) => {
-            let pairs = map
-                .iter()
-                .map(|(name, part)| Ok((name.clone(), fill(part, base, scope, budget)?)));
+            let pairs =
+                map.iter().map(|(name, part)| Ok((name.clone(), fill(part, base, scope, budget)?)));
             Value::Map(pairs.collect::<Result<_, Miss>>()?)
         }
     })

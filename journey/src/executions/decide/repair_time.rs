@@ -41,10 +41,7 @@ pub fn repair_time(
         // Re-arm the reminders and dates that were skipped because the wrong clock made them look past.
         deciding.rearm();
     }
-    let unchanged = Execution {
-        next: deciding.state.next,
-        ..state.clone()
-    };
+    let unchanged = Execution { next: deciding.state.next, ..state.clone() };
     (deciding.state != unchanged).then_some((deciding.events, deciding.state))
 }
 
@@ -98,9 +95,7 @@ impl<'a> DecisionBuilder<'a> {
                 *pin = pins::pin(start.min(now), None);
             }
             let (base, scope) = (&self.compiled.base, self.scope(None));
-            return wait
-                .next_in_rhythm(start.min(now), (now, now), base, &scope)
-                .ok();
+            return wait.next_in_rhythm(start.min(now), (now, now), base, &scope).ok();
         }
         if start <= now {
             return None;

@@ -26,10 +26,7 @@ pub fn set_aside(
     let mut deciding = DecisionBuilder::new(compiled, customer, state.clone(), moment);
     deciding.incident(Part::Whole.of(&*state.visit.stage), PANICKED.to_owned());
     if state.status == Status::Active {
-        deciding.emit(EventKind::Held {
-            actor: "sojourn".to_owned(),
-            reason: PANICKED.to_owned(),
-        });
+        deciding.emit(EventKind::Held { actor: "sojourn".to_owned(), reason: PANICKED.to_owned() });
     }
     if let Some(input) = undecided {
         deciding.keep_undecided(&input);
@@ -50,22 +47,14 @@ impl DecisionBuilder<'_> {
                     self.enqueue(signal);
                 }
             }
-            Input::Timer {
-                visit,
-                place,
-                round,
-            } => self.timer(visit, place, round),
+            Input::Timer { visit, place, round } => self.timer(visit, place, round),
             // Fail the action, or it would stay pending and be sent again and again.
-            Input::ActionResult {
-                action, attempt, ..
-            } if self.state.owed.iter().any(|owed| owed.number == action) => {
+            Input::ActionResult { action, attempt, .. }
+                if self.state.owed.iter().any(|owed| owed.number == action) =>
+            {
                 let error = format!("the action may have succeeded, but {PANICKED}");
                 let outcome = ActionOutcome::Failed { error };
-                self.emit(EventKind::Settled {
-                    action,
-                    attempt,
-                    outcome,
-                });
+                self.emit(EventKind::Settled { action, attempt, outcome });
             }
             // Other inputs need no record: resuming evaluates the conditions again and releases whatever is queued.
             _ => {}

@@ -119,9 +119,7 @@ impl DecisionBuilder<'_> {
         };
         let active = moved || self.changed || self.events[before..].iter().any(|e| did(&e.what));
         if !active && reported {
-            self.emit(EventKind::Unmatched {
-                kind: signal.kind.clone(),
-            });
+            self.emit(EventKind::Unmatched { kind: signal.kind.clone() });
         }
     }
 
@@ -201,11 +199,7 @@ impl DecisionBuilder<'_> {
     fn exits(&mut self, signal: &Signal) -> Result<bool, EvaluationFailed> {
         let all = self.changed || self.customer_new;
         self.first_exit(Some(signal), |exit| {
-            if exit.on.is_empty() {
-                all
-            } else {
-                exit.on.contains(&signal.kind)
-            }
+            if exit.on.is_empty() { all } else { exit.on.contains(&signal.kind) }
         })
     }
 
@@ -248,11 +242,8 @@ impl DecisionBuilder<'_> {
         for transition in &stage.transitions {
             let per_signal = matches!(transition.trigger, Trigger::Any(_));
             let stays = transition.to.is_none();
-            let skipped = if per_signal {
-                handled
-            } else {
-                stays && self.state.has_acted(&transition.place)
-            };
+            let skipped =
+                if per_signal { handled } else { stays && self.state.has_acted(&transition.place) };
             if skipped {
                 continue;
             }
@@ -261,9 +252,7 @@ impl DecisionBuilder<'_> {
                 Ok(Match::Saw(events)) => seen.extend(events),
                 Ok(Match::Opens(events)) => {
                     events.into_iter().for_each(|e| self.emit(e));
-                    let cause = Cause::Signal {
-                        place: transition.place.clone(),
-                    };
+                    let cause = Cause::Signal { place: transition.place.clone() };
                     self.take(transition, cause, Some(signal));
                     if !stays {
                         return Ok(true);
@@ -354,18 +343,9 @@ impl DecisionBuilder<'_> {
                 {
                     return Ok(late);
                 }
-                self.pattern(
-                    transition,
-                    signal,
-                    step,
-                    kinds.len() - next.min(kinds.len()),
-                )
+                self.pattern(transition, signal, step, kinds.len() - next.min(kinds.len()))
             }
-            Trigger::Absent {
-                kind,
-                after,
-                within,
-            } => {
+            Trigger::Absent { kind, after, within } => {
                 let waits = self.armed(place);
                 // If `within` reads a value that has not arrived, there is no timer yet, but the signal still cancels
                 // the wait.
@@ -376,11 +356,7 @@ impl DecisionBuilder<'_> {
                     let came = self.holds(place, Some(signal), [where_, None])?;
                     // With `after`, step 0 starts the period and step 1 cancels it.
                     let step = u32::from(after.is_some());
-                    return Ok(if came {
-                        self.saw_step(place, step)
-                    } else {
-                        Match::No
-                    });
+                    return Ok(if came { self.saw_step(place, step) } else { Match::No });
                 }
                 if after.as_ref() == Some(&signal.kind)
                     && !waits
@@ -434,11 +410,7 @@ impl DecisionBuilder<'_> {
         if whole && self.holds(place, Some(signal), [None, transition.when.as_ref()])? {
             return Ok(Match::Opens(events));
         }
-        Ok(if events.is_empty() {
-            Match::No
-        } else {
-            Match::Saw(events)
-        })
+        Ok(if events.is_empty() { Match::No } else { Match::Saw(events) })
     }
 
     /// If the pattern's window has closed, returns a match that discards its progress. Returns `None` while the window is
@@ -458,38 +430,22 @@ impl DecisionBuilder<'_> {
             return Ok(None);
         }
         let progress = self.state.patterns.contains_key(place);
-        let dropped = progress.then(|| EventKind::Forgotten {
-            place: place.to_owned(),
-        });
+        let dropped = progress.then(|| EventKind::Forgotten { place: place.to_owned() });
         Ok(Some(dropped.map_or(Match::No, |d| Match::Saw(vec![d]))))
     }
 
     fn saw(&self, place: &str, step: usize) -> bool {
-        self.state
-            .patterns
-            .get(place)
-            .is_some_and(|s| s.iter().any(|s| s.step as usize == step))
+        self.state.patterns.get(place).is_some_and(|s| s.iter().any(|s| s.step as usize == step))
     }
 
     /// Records that a signal matched `step` of a trigger, first clearing the trigger's progress if it has reached
     /// [`limits::PATTERN_SIGNALS`].
     fn saw_step(&self, place: &str, step: u32) -> Match {
-        let seen = EventKind::Seen {
-            place: place.to_owned(),
-            step,
-        };
-        let full = self
-            .state
-            .patterns
-            .get(place)
-            .is_some_and(|s| s.len() >= limits::PATTERN_SIGNALS);
+        let seen = EventKind::Seen { place: place.to_owned(), step };
+        let full =
+            self.state.patterns.get(place).is_some_and(|s| s.len() >= limits::PATTERN_SIGNALS);
         if full {
-            Match::Saw(vec![
-                EventKind::Forgotten {
-                    place: place.to_owned(),
-                },
-                seen,
-            ])
+            Match::Saw(vec![EventKind::Forgotten { place: place.to_owned() }, seen])
         } else {
             Match::Saw(vec![seen])
         }
@@ -497,10 +453,7 @@ impl DecisionBuilder<'_> {
 
     pub(super) fn armed(&self, place: &str) -> bool {
         let visit = self.state.visit.number;
-        self.state
-            .timers
-            .iter()
-            .any(|t| t.visit == visit && t.place == place)
+        self.state.timers.iter().any(|t| t.visit == visit && t.place == place)
     }
 }
 

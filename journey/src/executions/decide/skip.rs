@@ -26,12 +26,7 @@ pub fn skip(
     if compiled.listens.contains(&signal.kind) || !is_at_rest(state, customer, moment) {
         return None;
     }
-    let scope = |signal| Scope {
-        signal,
-        customer,
-        execution: Some(state),
-        now: moment.at,
-    };
+    let scope = |signal| Scope { signal, customer, execution: Some(state), now: moment.at };
     let may_set = |variable: &Variable| {
         let Some(from) = &variable.from else {
             return false;
@@ -48,9 +43,7 @@ pub fn skip(
             _ => true,
         }
     };
-    let stage = compiled
-        .stages
-        .get(*compiled.by_name.get(&state.visit.stage)?)?;
+    let stage = compiled.stages.get(*compiled.by_name.get(&state.visit.stage)?)?;
     let facts = &compiled.facts.paths;
     let has_use = (compiled.wakes_on_customer && tells_of_customer(compiled, signal))
         || (!facts.is_empty() && facts_of(signal, facts.iter()).next().is_some())
@@ -60,9 +53,7 @@ pub fn skip(
         number: state.next,
         at: moment.at,
         occurred: moment.occurred.min(moment.at),
-        what: EventKind::Unmatched {
-            kind: signal.kind.clone(),
-        },
+        what: EventKind::Unmatched { kind: signal.kind.clone() },
     })
 }
 

@@ -42,9 +42,7 @@ impl DecisionBuilder<'_> {
             target,
             credited: false,
         }));
-        let cause = Cause::Split {
-            place: group.place.clone(),
-        };
+        let cause = Cause::Split { place: group.place.clone() };
         let transition = None;
         self.go(group.to, cause, MoveContext { transition, signal });
     }

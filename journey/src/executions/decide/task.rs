@@ -21,11 +21,7 @@ impl DecisionBuilder<'_> {
                 "task {number} is assigned to {has}: release it first"
             )));
         }
-        self.emit(EventKind::Claimed {
-            action: number,
-            to: to.to_owned(),
-            by,
-        });
+        self.emit(EventKind::Claimed { action: number, to: to.to_owned(), by });
         Ok(())
     }
 
@@ -61,12 +57,10 @@ impl DecisionBuilder<'_> {
                 }
                 AttemptResult::Completed { detail, result }
             }
-            Err(why) if notes.is_empty() => AttemptResult::Failed {
-                error: format!("{}: {why}", by.actor),
-            },
-            Err(why) => AttemptResult::Failed {
-                error: format!("{}: {why} ({notes})", by.actor),
-            },
+            Err(why) if notes.is_empty() => {
+                AttemptResult::Failed { error: format!("{}: {why}", by.actor) }
+            }
+            Err(why) => AttemptResult::Failed { error: format!("{}: {why} ({notes})", by.actor) },
         };
         if let Some(name) = &owed.action.awaited
             && !notes.is_empty()

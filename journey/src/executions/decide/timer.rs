@@ -32,11 +32,7 @@ impl DecisionBuilder<'_> {
             return;
         }
         if self.must_wait() {
-            self.emit(EventKind::TimerWaits {
-                visit,
-                place: timer.place,
-                round,
-            });
+            self.emit(EventKind::TimerWaits { visit, place: timer.place, round });
             return;
         }
         match self.replay {
@@ -54,12 +50,7 @@ impl DecisionBuilder<'_> {
     }
 
     pub(super) fn fire(&mut self, timer: &Timer) {
-        let Timer {
-            visit,
-            place,
-            round,
-            ..
-        } = timer;
+        let Timer { visit, place, round, .. } = timer;
         if self.replay.is_none() && self.state.awaits_wake() {
             // An import has changed the customer. Evaluate the conditions first, because the new values may end the
             // visit or move this timer.
@@ -75,11 +66,7 @@ impl DecisionBuilder<'_> {
         self.changed = false;
         self.by_timer = true;
         self.trace = None;
-        self.emit(EventKind::TimerFired {
-            visit: *visit,
-            place: place.clone(),
-            round: *round,
-        });
+        self.emit(EventKind::TimerFired { visit: *visit, place: place.clone(), round: *round });
         match timer.kind {
             TimerKind::Absent | TimerKind::Delay => self.open_by_time(timer),
             TimerKind::Repeat => self.repeat(timer),
@@ -103,19 +90,15 @@ impl DecisionBuilder<'_> {
         };
         match self.holds(&timer.place, None, [None, transition.when.as_ref()]) {
             Ok(true) => {
-                let cause = Cause::Timer {
-                    place: timer.place.clone(),
-                };
+                let cause = Cause::Timer { place: timer.place.clone() };
                 self.take(transition, cause, None);
             }
             Ok(false) | Err(EvaluationFailed) => match &transition.trigger {
                 Trigger::At(_) => self.mark(&timer.place, 0),
                 Trigger::After(wait) => self.mark_field(&timer.place, wait, 0),
-                Trigger::Absent {
-                    after: None,
-                    within,
-                    ..
-                } => self.mark_field(&timer.place, within, STAYED_AWAY),
+                Trigger::Absent { after: None, within, .. } => {
+                    self.mark_field(&timer.place, within, STAYED_AWAY)
+                }
                 _ => {}
             },
         }
@@ -130,10 +113,7 @@ impl DecisionBuilder<'_> {
 
     fn mark(&mut self, place: &str, step: u32) {
         if !self.state.patterns.contains_key(place) {
-            self.emit(EventKind::Seen {
-                place: place.to_owned(),
-                step,
-            });
+            self.emit(EventKind::Seen { place: place.to_owned(), step });
         }
     }
 
@@ -146,9 +126,7 @@ impl DecisionBuilder<'_> {
             self.owe_round(&repeat.actions, timer.round);
         }
         // A history import skips all actions, so count the rounds up to `until` without firing each one.
-        let until = self
-            .replay
-            .map_or(self.at, |replay| replay.until.max(self.at));
+        let until = self.replay.map_or(self.at, |replay| replay.until.max(self.at));
         let (mut round, mut last) = (timer.round, timer.due);
         while repeat.at_most.is_none_or(|most| round < most) {
             let counts = repeat.at_most.is_some() && round - timer.round < limits::HISTORY_ROUNDS;
@@ -187,20 +165,13 @@ impl DecisionBuilder<'_> {
         else {
             return;
         };
-        self.emit(EventKind::Overdue {
-            place: place.to_owned(),
-        });
+        self.emit(EventKind::Overdue { place: place.to_owned() });
         self.owe(&deadline.escalate, None);
         if let Some(to) = deadline.to {
             self.go(
                 to,
-                Cause::Deadline {
-                    place: place.to_owned(),
-                },
-                MoveContext {
-                    transition: None,
-                    signal: None,
-                },
+                Cause::Deadline { place: place.to_owned() },
+                MoveContext { transition: None, signal: None },
             );
         } else {
             self.mark_field(place, &deadline.after, 0);
@@ -217,13 +188,8 @@ impl DecisionBuilder<'_> {
             Some(to) => {
                 self.go(
                     to,
-                    Cause::Deadline {
-                        place: place.to_owned(),
-                    },
-                    MoveContext {
-                        transition: None,
-                        signal: None,
-                    },
+                    Cause::Deadline { place: place.to_owned() },
+                    MoveContext { transition: None, signal: None },
                 );
             }
             None => {

@@ -30,10 +30,7 @@ fn is_round_at(failed: &Failed, place: &str) -> bool {
 }
 
 pub(super) fn by_system(reason: &str) -> By {
-    By {
-        actor: SYSTEM.to_owned(),
-        reason: reason.to_owned(),
-    }
+    By { actor: SYSTEM.to_owned(), reason: reason.to_owned() }
 }
 
 impl DecisionBuilder<'_> {
@@ -72,10 +69,7 @@ impl DecisionBuilder<'_> {
             error,
             context: Box::new(Unrendered {
                 visit: self.state.visit.number,
-                signal: signal.map(|signal| Signal {
-                    time: Some(self.occurred),
-                    ..signal.clone()
-                }),
+                signal: signal.map(|signal| Signal { time: Some(self.occurred), ..signal.clone() }),
                 round,
                 lacks_value: matches!(miss, Miss::Unknown(_)),
             }),
@@ -109,9 +103,7 @@ impl DecisionBuilder<'_> {
         self.state.set_round(None);
         let mut action = rendered.map_err(|miss| {
             let why = describe(&miss);
-            Refusal::new(format_args!(
-                "action {number} still cannot be rendered: {why}"
-            ))
+            Refusal::new(format_args!("action {number} still cannot be rendered: {why}"))
         })?;
         if action.kind.goes_to(Destination::Relay) && !action.to.contains('@') {
             return Err(Refusal::new(format_args!(
@@ -124,11 +116,7 @@ impl DecisionBuilder<'_> {
         let decides = !self.state.is_ended() && !self.state.is_outdated(number);
         action.trace = failed.action.trace.clone().or(action.trace);
         action.awaited.take_if(|_| !decides);
-        self.emit(EventKind::Retried {
-            action: number,
-            new_key: false,
-            by,
-        });
+        self.emit(EventKind::Retried { action: number, new_key: false, by });
         let replacement = self.state.next;
         self.emit(EventKind::Action(action));
         self.assign_to_owner(defined, replacement);
@@ -150,13 +138,7 @@ impl DecisionBuilder<'_> {
             context.is_some_and(|c| c.lacks_value && self.is_of_this_visit(&failed.action, c))
                 && self.at.since(failed.at) <= limits::LATE_VALUE
         };
-        let recent: Vec<Failed> = self
-            .state
-            .failed
-            .iter()
-            .filter(is_recent)
-            .cloned()
-            .collect();
+        let recent: Vec<Failed> = self.state.failed.iter().filter(is_recent).cloned().collect();
         for (index, failed) in recent.iter().enumerate() {
             // If several rounds of a repeat or reminder failed, send only the latest.
             let place = &failed.action.place;
@@ -184,9 +166,7 @@ impl DecisionBuilder<'_> {
     /// Whether an action belongs to the current visit, or to the move that began the visit.
     fn is_of_this_visit(&self, action: &event::Action, context: &Unrendered) -> bool {
         let ways = self.compiled.stages.iter().flat_map(|s| &s.transitions);
-        let mut moving = ways
-            .filter(|way| way.to.is_some())
-            .flat_map(|way| &way.actions);
+        let mut moving = ways.filter(|way| way.to.is_some()).flat_map(|way| &way.actions);
         let precedes_visit = Place::parse(&action.place).part == Part::Leave
             || moving.any(|defined| defined.place == action.place);
         context.visit.saturating_add(u32::from(precedes_visit)) == self.state.visit.number

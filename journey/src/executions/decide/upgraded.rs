@@ -27,9 +27,7 @@ impl DecisionBuilder<'_> {
             return earlier;
         }
         let mut timers = self.state.timers.iter();
-        let armed = timers
-            .find(|timer| timer.place == place)
-            .map(|timer| timer.due);
+        let armed = timers.find(|timer| timer.place == place).map(|timer| timer.due);
         match compute(&base.with_rules(Rules::Current)) {
             Ok(due) if due > self.at || Some(due) == armed => Ok(due),
             _ => earlier,

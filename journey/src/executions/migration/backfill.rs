@@ -60,11 +60,7 @@ impl Backfill {
         execution: &Execution,
         customer: &Arc<Customer>,
     ) -> Option<Backfill> {
-        let versions = Versions {
-            migration,
-            old,
-            new,
-        };
+        let versions = Versions { migration, old, new };
         let rebuilt = rebuilt(versions, &execution.visit.stage);
         if rebuilt.is_empty() && !needs_values(old, new) {
             return None;
@@ -95,10 +91,7 @@ impl Backfill {
     /// Adds one decision: the execution's events in it, and the signal that caused it, if any.
     pub fn record(&mut self, cause: Option<&Signal>, events: &[Event]) {
         let is_put_aside = |event: &Event| {
-            matches!(
-                event.what,
-                EventKind::Refused { .. } | EventKind::SignalWaits(_)
-            )
+            matches!(event.what, EventKind::Refused { .. } | EventKind::SignalWaits(_))
         };
         if let (Some(signal), Some(event)) = (cause, events.first())
             && !events.iter().any(is_put_aside)
@@ -116,10 +109,7 @@ impl Backfill {
                 EventKind::Moved { visit, .. } => self.visit.1 = self.visit.0 == *visit,
                 EventKind::SignalWaits(signal) => {
                     let time = signal.time.unwrap_or(event.occurred).min(event.occurred);
-                    self.waiting.push_back(Signal {
-                        time: Some(time),
-                        ..(**signal).clone()
-                    });
+                    self.waiting.push_back(Signal { time: Some(time), ..(**signal).clone() });
                 }
                 EventKind::SignalTaken => {
                     if let Some(signal) = self.waiting.pop_front() {
@@ -163,13 +153,10 @@ impl Backfill {
             ));
         };
         let mut filled = Filled::default();
-        let mut paths: Vec<String> = new_facts(&self.old, &self.new)
-            .map(ToString::to_string)
-            .collect();
+        let mut paths: Vec<String> =
+            new_facts(&self.old, &self.new).map(ToString::to_string).collect();
         for variable in new_variables(&self.old, &self.new).filter(|v| needs_signals(v)) {
-            filled
-                .vars
-                .extend(scratch.vars.remove_entry(&variable.name));
+            filled.vars.extend(scratch.vars.remove_entry(&variable.name));
             paths.push(NoteKey::Since(&variable.name).path());
         }
         for path in paths {
@@ -193,11 +180,7 @@ impl Backfill {
     fn last_active(&self, place: &str, state: &Execution) -> Option<Time> {
         let (way, instance) = (transition_at(&self.new, place)?, state.instance.as_deref());
         let last = self.customer.activity.last_active(&self.new, way, instance);
-        if self.has_gaps {
-            last.possible
-        } else {
-            last.certain
-        }
+        if self.has_gaps { last.possible } else { last.certain }
     }
 
     fn replay(&mut self, signal: &Signal, at: Time) {
@@ -216,10 +199,8 @@ impl Backfill {
 /// The `all`, `sequence`, `absent` and `idle` transitions whose progress must be rebuilt, because the old `stage` has no
 /// equivalent trigger.
 pub(super) fn rebuilt<'a>(versions: Versions<'a>, stage: &str) -> Vec<&'a Transition> {
-    let (Some(old), Some(new)) = (
-        stage_named(versions.old, stage),
-        versions.counterpart(stage),
-    ) else {
+    let (Some(old), Some(new)) = (stage_named(versions.old, stage), versions.counterpart(stage))
+    else {
         return Vec::new();
     };
     let pairs = versions.transitions(&old.transitions, &new.transitions);

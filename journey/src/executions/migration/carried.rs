@@ -33,8 +33,7 @@ impl Owed {
     }
 
     pub(crate) fn is_round_of(&self, place: &str) -> bool {
-        self.recurring_place()
-            .is_some_and(|own| own == Place::parse(place))
+        self.recurring_place().is_some_and(|own| own == Place::parse(place))
     }
 }
 
@@ -104,10 +103,7 @@ pub(crate) fn apply(state: &mut Execution, migrated: &Migrated) {
         let is_known = |name: &String| carried.stages.values().any(|current| current == name);
         let mut added = migrated.stages.clone();
         added.retain(|old, _| !is_known(old) && !carried.stages.contains_key(old));
-        carried
-            .stages
-            .values_mut()
-            .for_each(|name| migrated.rename(name));
+        carried.stages.values_mut().for_each(|name| migrated.rename(name));
         carried.stages.extend(added);
     }
     for owed in &mut state.owed {

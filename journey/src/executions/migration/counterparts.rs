@@ -86,10 +86,7 @@ impl Versions<'_> {
     ) -> Pairs<'t, Deadline> {
         let profile = |deadline: &Deadline, target: Option<&str>| Profile {
             group: target.map(str::to_owned),
-            fields: vec![
-                deadline.after.source.clone(),
-                actions_text(&deadline.escalate),
-            ],
+            fields: vec![deadline.after.source.clone(), actions_text(&deadline.escalate)],
             hours: hours(Some(&deadline.after)),
         };
         pair(
@@ -114,11 +111,7 @@ pub(crate) fn is_same_trigger(old: &Transition, new: &Transition) -> bool {
         // The period is not compared, because timers are migrated separately.
         (
             Trigger::Absent { kind, after, .. },
-            Trigger::Absent {
-                kind: new_kind,
-                after: new_after,
-                ..
-            },
+            Trigger::Absent { kind: new_kind, after: new_after, .. },
         ) => (kind, after) == (new_kind, new_after),
         (Trigger::Idle { kinds, .. }, Trigger::Idle { kinds: new, .. }) => {
             BTreeSet::from_iter(kinds) == BTreeSet::from_iter(new)
@@ -164,14 +157,9 @@ pub(crate) fn reminders<'t>(old: &'t [Reminder], new: &'t [Reminder]) -> Pairs<'
 
 /// The number that a round of the `old` reminder has in the `new` one.
 pub(crate) fn round(old: &Reminder, new: &Reminder, round: u32) -> Option<u32> {
-    let wanted = old
-        .leads
-        .get(usize::try_from(round).ok()?.checked_sub(1)?)?;
-    let profile = |lead: &Lead| Profile {
-        group: None,
-        fields: vec![lead.source.clone()],
-        hours: Vec::new(),
-    };
+    let wanted = old.leads.get(usize::try_from(round).ok()?.checked_sub(1)?)?;
+    let profile =
+        |lead: &Lead| Profile { group: None, fields: vec![lead.source.clone()], hours: Vec::new() };
     let pairs = pair((&old.leads[..], profile), (&new.leads[..], profile));
     let mut rounds = pairs.into_iter().zip(1..);
     rounds.find_map(|((lead, _), round)| std::ptr::eq(lead?, wanted).then_some(round))

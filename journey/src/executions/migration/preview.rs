@@ -50,11 +50,7 @@ pub fn preview(
     moment: Moment,
 ) -> Result<Preview, Refusal> {
     let (timers, events) = rehearse(versions, state, customer, filled, moment)?;
-    let mut preview = Preview {
-        timers,
-        moves: false,
-        actions: Vec::new(),
-    };
+    let mut preview = Preview { timers, moves: false, actions: Vec::new() };
     for event in events {
         match event.what {
             EventKind::Moved { .. } | EventKind::Ended { .. } => preview.moves = true,

@@ -30,15 +30,12 @@ impl Asking<'_> {
             }
             let date = &reminder.before.source;
             let _ = match reminder.schedule(&self.compiled.base, &self.scope) {
-                Ok(schedule) => write!(
-                    text,
-                    "; no reminder is left before `{date}` ({})",
-                    schedule.date
-                ),
-                Err(Miss::Unknown(_)) => write!(
-                    text,
-                    "; no reminder is scheduled, because `{date}` is not set"
-                ),
+                Ok(schedule) => {
+                    write!(text, "; no reminder is left before `{date}` ({})", schedule.date)
+                }
+                Err(Miss::Unknown(_)) => {
+                    write!(text, "; no reminder is scheduled, because `{date}` is not set")
+                }
                 // The error is already reported as an incident.
                 Err(Miss::Error(_)) => Ok(()),
             };

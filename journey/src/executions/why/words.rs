@@ -19,11 +19,8 @@ pub(super) fn sentence(explanation: &Explanation, state: &Execution) -> String {
             .as_ref()
             .map(|o| format!(" with outcome `{o}`"))
             .unwrap_or_default();
-        let mut text = format!(
-            "{} in `{stage}` at {}{outcome}",
-            explanation.status.word(),
-            ended.at
-        );
+        let mut text =
+            format!("{} in `{stage}` at {}{outcome}", explanation.status.word(), ended.at);
         say_failed(&mut text, &explanation.failed);
         return text;
     }
@@ -32,11 +29,8 @@ pub(super) fn sentence(explanation: &Explanation, state: &Execution) -> String {
         let _ = write!(text, " (decided {})", explanation.decided);
     }
     if let Some(by) = &explanation.held {
-        let _ = write!(
-            text,
-            ", held by {} ({}), {} waiting",
-            by.actor, by.reason, explanation.waiting
-        );
+        let _ =
+            write!(text, ", held by {} ({}), {} waiting", by.actor, by.reason, explanation.waiting);
     }
     match explanation.ways.iter().filter(|way| !way.stays).count() {
         0 => text.push_str(": no transition leads out"),
@@ -46,11 +40,7 @@ pub(super) fn sentence(explanation: &Explanation, state: &Execution) -> String {
         }
     }
     if let Some(incident) = &explanation.incident {
-        let _ = write!(
-            text,
-            "; incident at {}: {}",
-            incident.place, incident.message
-        );
+        let _ = write!(text, "; incident at {}: {}", incident.place, incident.message);
     }
     say_failed(&mut text, &explanation.failed);
     text
@@ -68,21 +58,14 @@ fn say_failed(text: &mut String, failed: &[Failed]) {
         .take(NAMED)
         .map(|f| match f.unrendered {
             Some(_) => format!("{} ({} could not be rendered)", f.number, f.action.place),
-            None => format!(
-                "{} ({} after {} attempts)",
-                f.number, f.action.place, f.attempts
-            ),
+            None => format!("{} ({} after {} attempts)", f.number, f.action.place, f.attempts),
         })
         .collect();
     let more = match failed.len().saturating_sub(NAMED) {
         0 => String::new(),
         n => format!(" and {n} more"),
     };
-    let _ = write!(
-        text,
-        "; retry or skip manually: failed action {}{more}",
-        named.join(", ")
-    );
+    let _ = write!(text, "; retry or skip manually: failed action {}{more}", named.join(", "));
 }
 
 /// Describes a transition or exit rule.
@@ -95,21 +78,14 @@ pub(super) fn words(
 ) -> String {
     let mut text = lead.to_owned();
     if let Some(end) = past(waits_for, now) {
-        let _ = write!(
-            text,
-            ": not in this visit any more, its time ended at {end}"
-        );
+        let _ = write!(text, ": not in this visit any more, its time ended at {end}");
         return text;
     }
     let all = |w: &&Waiting| !matches!(w, Waiting::Condition);
     for (n, waiting) in waits_for.iter().filter(all).enumerate() {
         text.push_str(if n == 0 { ": waits for " } else { ", " });
         let _ = match waiting {
-            Waiting::Signal {
-                kind,
-                where_,
-                until,
-            } => {
+            Waiting::Signal { kind, where_, until } => {
                 let _ = match notice_of(kind) {
                     Some((audience, true)) => write!(text, "the customer to join `{audience}`"),
                     Some((audience, false)) => write!(text, "the customer to leave `{audience}`"),
@@ -120,10 +96,9 @@ pub(super) fn words(
                 }
                 until.map_or(Ok(()), |until| write!(text, " before {until}"))
             }
-            Waiting::Absence {
-                kind,
-                until: Some(until),
-            } => write!(text, "no `{kind}` until {until}"),
+            Waiting::Absence { kind, until: Some(until) } => {
+                write!(text, "no `{kind}` until {until}")
+            }
             Waiting::Absence { kind, until: None } => {
                 write!(text, "no `{kind}` within a period that has not started")
             }
@@ -162,11 +137,8 @@ pub(super) fn words(
 
 /// Describes the values that never arrived, or arrived before the execution started.
 fn absent(missing: &[String], early: &BTreeMap<String, Time>) -> String {
-    let never: Vec<&str> = missing
-        .iter()
-        .filter(|path| !early.contains_key(*path))
-        .map(String::as_str)
-        .collect();
+    let never: Vec<&str> =
+        missing.iter().filter(|path| !early.contains_key(*path)).map(String::as_str).collect();
     let came = missing.iter().filter_map(|path| {
         let time = early.get(path)?;
         Some(format!("{path} came too early, at {time}"))

@@ -38,11 +38,7 @@ impl PartialEq for Field {
 
 impl Part {
     fn new(place: &str, title: impl Into<String>, fields: Vec<Field>) -> Part {
-        Part {
-            place: place.to_owned(),
-            title: title.into(),
-            fields,
-        }
+        Part { place: place.to_owned(), title: title.into(), fields }
     }
 
     /// Whether both parts have the same non-empty value in this field.
@@ -58,11 +54,7 @@ impl Part {
     }
 
     pub(super) fn change(&self, kind: ChangeKind, text: String) -> Change {
-        Change {
-            kind,
-            place: self.place.clone(),
-            text,
-        }
+        Change { kind, place: self.place.clone(), text }
     }
 }
 
@@ -92,16 +84,8 @@ pub(super) fn journey(journey: &Compiled) -> Vec<Vec<Part>> {
     let lookback = Some(journey.lookback).filter(|l| l.0 > 0);
     let lookback = lookback.map(|l| Part::new("lookback", "lookback", vec![plain(l.to_string())]));
     vec![
-        vec![Part::new(
-            "title",
-            "title",
-            vec![plain(journey.title.clone())],
-        )],
-        vec![Part::new(
-            "stages",
-            "first stage",
-            vec![plain(format!("`{first}`"))],
-        )],
+        vec![Part::new("title", "title", vec![plain(journey.title.clone())])],
+        vec![Part::new("stages", "first stage", vec![plain(format!("`{first}`"))])],
         goal.collect(),
         deadlines(journey, &journey.deadlines),
         vec![Part::new(
@@ -113,23 +97,13 @@ pub(super) fn journey(journey: &Compiled) -> Vec<Vec<Part>> {
         vec![Part::new("reentry", "re-entry", vec![plain(again)])],
         vec![Part::new("zone", "time zone", vec![plain(zone)])],
         setting("language", &journey.base.formats.language),
-        setting(
-            "Liquid tags",
-            &journey
-                .has_literal_tags
-                .then(|| "sent as written".to_owned()),
-        ),
+        setting("Liquid tags", &journey.has_literal_tags.then(|| "sent as written".to_owned())),
         setting("currency", &journey.base.formats.currency),
         lookback.into_iter().collect(),
         Vec::from_iter(owner.map(|owner| Part::new("owner", "owner", vec![owner]))),
         actions("every move", &journey.on_move),
         journey.variables.iter().map(variable).collect(),
-        journey
-            .entry
-            .iter()
-            .enumerate()
-            .map(|(n, rule)| entry(journey, n, rule))
-            .collect(),
+        journey.entry.iter().enumerate().map(|(n, rule)| entry(journey, n, rule)).collect(),
         journey.exit.iter().enumerate().map(exit).collect(),
     ]
 }
@@ -167,19 +141,10 @@ pub(super) fn stage(journey: &Compiled, stage: &Stage) -> Vec<Vec<Part>> {
     let metrics = stage.split.iter().flat_map(|split| &split.metrics);
     vec![
         own("title", Some(stage.title.clone())),
-        own(
-            "application",
-            Some(stage.application.clone()).filter(|a| !a.is_empty()),
-        ),
+        own("application", Some(stage.application.clone()).filter(|a| !a.is_empty())),
         own("outcome", stage.end.as_ref().map(|end| format!("`{end}`"))),
-        own(
-            "split",
-            stage.split.as_ref().map(|s| format!("`{}`", s.name)),
-        ),
-        group_ways(journey, stage)
-            .into_iter()
-            .map(|(_, part)| part)
-            .collect(),
+        own("split", stage.split.as_ref().map(|s| format!("`{}`", s.name))),
+        group_ways(journey, stage).into_iter().map(|(_, part)| part).collect(),
         metrics.map(|one| metric(&place, one)).collect(),
         actions("entering", &stage.enter),
         actions("leaving", &stage.leave),
@@ -187,28 +152,18 @@ pub(super) fn stage(journey: &Compiled, stage: &Stage) -> Vec<Vec<Part>> {
         reminders.collect(),
         stalled.collect(),
         deadlines(journey, &stage.deadlines),
-        ways(journey, stage)
-            .into_iter()
-            .map(|(_, part)| part)
-            .collect(),
+        ways(journey, stage).into_iter().map(|(_, part)| part).collect(),
     ]
 }
 
 fn metric(place: &str, metric: &Metric) -> Part {
-    let title = Field {
-        value: metric.title.clone(),
-        text: String::new(),
-    };
+    let title = Field { value: metric.title.clone(), text: String::new() };
     let quoted = |word: &str, source: Option<&String>| Field {
         value: source.cloned().unwrap_or_default(),
         text: source.map_or_else(String::new, |source| format!("{word} `{}`", short(source))),
     };
     let within = metric.within.as_ref();
-    let direction = if metric.lower_is_better {
-        "lower"
-    } else {
-        "higher"
-    };
+    let direction = if metric.lower_is_better { "lower" } else { "higher" };
     let fields = vec![
         title,
         plain(String::new()),
@@ -226,10 +181,7 @@ pub(super) fn ways<'a>(journey: &'a Compiled, stage: &Stage) -> Vec<(&'a str, Pa
     let ways = stage.transitions.iter().enumerate();
     let of = |(n, way): (usize, &Transition)| {
         let to = way.to.and_then(|to| journey.stages.get(to));
-        (
-            to.map_or("", |s| s.name.as_str()),
-            transition(journey, n, way),
-        )
+        (to.map_or("", |s| s.name.as_str()), transition(journey, n, way))
     };
     ways.map(of).collect()
 }
@@ -238,10 +190,7 @@ pub(super) fn ways<'a>(journey: &'a Compiled, stage: &Stage) -> Vec<(&'a str, Pa
 pub(super) fn group_ways<'a>(journey: &'a Compiled, stage: &Stage) -> Vec<(&'a str, Part)> {
     let groups = stage.groups().iter().map(|group| {
         let to = journey.stages.get(group.to).map_or("", |s| s.name.as_str());
-        let name = Field {
-            value: group.name.clone(),
-            text: String::new(),
-        };
+        let name = Field { value: group.name.clone(), text: String::new() };
         let holdout = if group.holdout { "the holdout" } else { "" };
         // `pairs` matches parts on their first or second field. The second is left empty, so that
         // groups are matched only by name.
@@ -275,25 +224,18 @@ fn transition(journey: &Compiled, number: usize, way: &Transition) -> Part {
             plain(format!("on {text}"))
         }
         (Trigger::At(expression), text) => Field {
-            value: format!(
-                "at {}{} {}",
-                expression.source,
-                way.date_suffix(),
-                way.skips_past
-            ),
+            value: format!("at {}{} {}", expression.source, way.date_suffix(), way.skips_past),
             text,
         },
         (_, text) => plain(text),
     };
     let keeps = way.keep.iter();
-    let keeps: Vec<String> = keeps
-        .map(|(name, value)| format!("{name} from {}", code(value)))
-        .collect();
+    let keeps: Vec<String> =
+        keeps.map(|(name, value)| format!("{name} from {}", code(value))).collect();
     let fields = vec![
-        plain(to.map_or_else(
-            || "staying in the stage".to_owned(),
-            |to| format!("to `{}`", to.name),
-        )),
+        plain(
+            to.map_or_else(|| "staying in the stage".to_owned(), |to| format!("to `{}`", to.name)),
+        ),
         opens,
         asks("where", way.where_.as_ref()),
         asks("when", way.when.as_ref()),
@@ -361,12 +303,8 @@ fn variable(variable: &Variable) -> Part {
 
 fn actions(when: &str, actions: &[Action]) -> Vec<Part> {
     let parts = actions.iter().enumerate().map(|(n, action)| {
-        let fields = vec![
-            plain(format!("`{}`", action.kind)),
-            to(action),
-            with(action),
-            options(action),
-        ];
+        let fields =
+            vec![plain(format!("`{}`", action.kind)), to(action), with(action), options(action)];
         Part::new(&action.place, format!("action {} on {when}", n + 1), fields)
     });
     parts.collect()
@@ -383,22 +321,13 @@ fn does(actions: &[Action]) -> Field {
         format!("`{}`{space}{}", action.kind, to.text)
     });
     let texts: Vec<String> = texts.collect();
-    let text = if texts.is_empty() {
-        String::new()
-    } else {
-        format!("doing {}", texts.join(", "))
-    };
+    let text = if texts.is_empty() { String::new() } else { format!("doing {}", texts.join(", ")) };
     Field { value, text }
 }
 
 /// What an action sends and to whom, without the options that decide when it may be sent.
 pub(super) fn content(action: &Action) -> String {
-    format!(
-        "{} {} {}\n",
-        action.kind,
-        to(action).value,
-        with(action).value
-    )
+    format!("{} {} {}\n", action.kind, to(action).value, with(action).value)
 }
 
 fn options(action: &Action) -> Field {
@@ -406,13 +335,8 @@ fn options(action: &Action) -> Field {
     if !action.kind.has_body_key() {
         return plain(String::new());
     }
-    let MessageOptions {
-        required,
-        internal,
-        only_in_stage,
-        topic: _,
-        call_topic: _,
-    } = action.options;
+    let MessageOptions { required, internal, only_in_stage, topic: _, call_topic: _ } =
+        action.options;
     let flags = [
         required.then(|| "`required: true`".to_owned()),
         internal.map(|value| format!("`internal: {value}`")),
@@ -468,10 +392,7 @@ fn body(from: &Body, into: &mut String) {
 }
 
 fn asks(word: &str, expression: Option<&Expression>) -> Field {
-    stated(
-        &format!("{word} "),
-        expression.map(code).unwrap_or_default(),
-    )
+    stated(&format!("{word} "), expression.map(code).unwrap_or_default())
 }
 
 /// A field with `lead` followed by `text`, or an empty field if `text` is empty.
@@ -483,10 +404,7 @@ fn stated(lead: &str, text: String) -> Field {
 }
 
 fn plain(text: String) -> Field {
-    Field {
-        value: text.clone(),
-        text,
-    }
+    Field { value: text.clone(), text }
 }
 
 fn code(expression: &Expression) -> String {
@@ -498,13 +416,7 @@ fn business_hours(wait: Option<&Wait>) -> Field {
     let Some(open) = wait.and_then(Wait::business_hours) else {
         return plain(String::new());
     };
-    let BusinessHours {
-        from,
-        to,
-        weekdays,
-        holidays,
-        zone: _,
-    } = open;
+    let BusinessHours { from, to, weekdays, holidays, zone: _ } = open;
     let (from, to) = (from.strftime("%H:%M"), to.strftime("%H:%M"));
     let days = WEEKDAYS.into_iter().zip(*weekdays);
     let days = Vec::from_iter(days.filter_map(|(day, is_open)| is_open.then_some(day))).join("/");

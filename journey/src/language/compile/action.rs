@@ -24,12 +24,7 @@ impl Builder<'_> {
     ) -> Option<Vec<Action>> {
         let list = super::listed(list);
         if let Some(one_too_many) = list.get(MAX_LISTED) {
-            self.at_most(
-                list.len(),
-                MAX_LISTED,
-                "actions in one list",
-                &one_too_many.place,
-            );
+            self.at_most(list.len(), MAX_LISTED, "actions in one list", &one_too_many.place);
         }
         let actions: Vec<_> = list
             .iter()
@@ -110,10 +105,7 @@ impl Builder<'_> {
             _ if kind.has_body_key() => {
                 self.problems.error_with_help(
                     &action.body.place,
-                    format!(
-                        "a webhook must be a map, found {}",
-                        action.body.node.describe()
-                    ),
+                    format!("a webhook must be a map, found {}", action.body.node.describe()),
                     "write `webhook: { to: endpoint, body: { … } }`",
                 );
                 return None;
@@ -159,19 +151,11 @@ impl Builder<'_> {
             );
         }
         if kind.goes_to(Destination::Relay)
-            && let Some((
-                Node {
-                    kind: NodeKind::Text(name),
-                    ..
-                },
-                at,
-            )) = entries.get("template")
+            && let Some((Node { kind: NodeKind::Text(name), .. }, at)) = entries.get("template")
             && !name.contains('{')
             && let Some((what, help)) = missing(name, &self.known.templates, "template")
         {
-            self.problems
-                .coded(Code::MissingTemplate)
-                .warning(at, what, help);
+            self.problems.coded(Code::MissingTemplate).warning(at, what, help);
         }
         let mut rest = BTreeMap::new();
         let mut whole = true;
@@ -179,10 +163,7 @@ impl Builder<'_> {
             if name == "to" || name == "await" {
                 continue;
             }
-            match self.body(&EndpointBody {
-                node: node.clone(),
-                place: at,
-            }) {
+            match self.body(&EndpointBody { node: node.clone(), place: at }) {
                 Some(Body::Text(html)) if kind.goes_to(Destination::Relay) && name == "html" => {
                     rest.insert(name.to_owned(), Body::Html(html));
                 }
@@ -192,14 +173,7 @@ impl Builder<'_> {
                 None => whole = false,
             }
         }
-        whole.then(|| Action {
-            place,
-            kind,
-            to,
-            body: Body::Map(rest),
-            awaited,
-            options,
-        })
+        whole.then(|| Action { place, kind, to, body: Body::Map(rest), awaited, options })
     }
 
     /// Compiles a webhook, which sends the value of `body` to an endpoint.
@@ -219,25 +193,20 @@ impl Builder<'_> {
             );
             self.problems.error_with_help(
                 at,
-                format!(
-                    "`{}` is not a valid key for a webhook",
-                    crate::problem::short(name)
-                ),
+                format!("`{}` is not a valid key for a webhook", crate::problem::short(name)),
                 help,
             );
         }
         let body = match entries.get("body") {
-            Some((node, at)) => self.body(&EndpointBody {
-                node: (*node).clone(),
-                place: at.clone(),
-            }),
+            Some((node, at)) => {
+                self.body(&EndpointBody { node: (*node).clone(), place: at.clone() })
+            }
             None => Some(Body::Map(BTreeMap::new())),
         };
         let Some((node, at)) = entries.get("to") else {
-            self.problems.coded(Code::MissingKey("to")).error(
-                &action.place,
-                "a webhook needs `to`, the name of an endpoint",
-            );
+            self.problems
+                .coded(Code::MissingKey("to"))
+                .error(&action.place, "a webhook needs `to`, the name of an endpoint");
             return None;
         };
         let to = self.text(node, at, "`to`")?;
@@ -283,17 +252,11 @@ impl Builder<'_> {
                 node.plain.clone().unwrap_or_default()
             }
             _ => {
-                self.problems.error(
-                    at,
-                    format!("{what} must be text, found {}", node.describe()),
-                );
+                self.problems.error(at, format!("{what} must be text, found {}", node.describe()));
                 return None;
             }
         };
-        self.template(&Prose {
-            text,
-            place: at.clone(),
-        })
+        self.template(&Prose { text, place: at.clone() })
     }
 
     fn body(&mut self, body: &EndpointBody) -> Option<Body> {
@@ -311,10 +274,8 @@ impl Builder<'_> {
                 None
             }
             NodeKind::Text(text) => {
-                let template = self.template(&Prose {
-                    text: text.clone(),
-                    place: body.place.clone(),
-                })?;
+                let template =
+                    self.template(&Prose { text: text.clone(), place: body.place.clone() })?;
                 Some(if template.is_plain() {
                     Body::Plain(Value::String(template.source))
                 } else {
@@ -327,10 +288,7 @@ impl Builder<'_> {
                     .enumerate()
                     .map(|(i, node)| {
                         let place = Location::of(node, &format!("{}[{i}]", body.place.path));
-                        self.body(&EndpointBody {
-                            node: node.clone(),
-                            place,
-                        })
+                        self.body(&EndpointBody { node: node.clone(), place })
                     })
                     .collect();
                 bodies.into_iter().collect::<Option<_>>().map(Body::List)
@@ -340,10 +298,7 @@ impl Builder<'_> {
                 let mut whole = true;
                 for (key, node) in entries {
                     let place = below(&body.place, &key.name, node);
-                    match self.body(&EndpointBody {
-                        node: node.clone(),
-                        place,
-                    }) {
+                    match self.body(&EndpointBody { node: node.clone(), place }) {
                         Some(value) => {
                             if map.insert(key.name.clone(), value).is_none() {
                                 continue;
@@ -384,8 +339,5 @@ fn missing(name: &str, known: &Option<BTreeSet<String>>, what: &str) -> Option<(
 }
 
 fn below(place: &Location, key: &str, node: &Node) -> Location {
-    Location::of(
-        node,
-        &format!("{}.{}", place.path, crate::problem::short(key)),
-    )
+    Location::of(node, &format!("{}.{}", place.path, crate::problem::short(key)))
 }

@@ -32,11 +32,7 @@ impl Builder<'_> {
 
     /// The signal type of an entry of `all` or `sequence`.
     pub(super) fn step_trigger(&mut self, step: &Step) -> Option<String> {
-        let present = [
-            step.on.is_some(),
-            step.joins.is_some(),
-            step.leaves.is_some(),
-        ];
+        let present = [step.on.is_some(), step.joins.is_some(), step.leaves.is_some()];
         self.only_one(present, &step.place);
         match (&step.on, &step.joins, &step.leaves) {
             (Some(on), ..) => self.kinds(std::slice::from_ref(on)).pop(),

@@ -41,11 +41,7 @@ impl Builder<'_> {
         let every = self.read(rule.every.as_ref(), every);
         let (days, exact) = self.read(rule.offset.as_ref(), offset).unwrap_or_default();
         let at = self.read(rule.at.as_ref(), clock);
-        if let Some(offset) = rule
-            .offset
-            .as_ref()
-            .filter(|_| at.is_some() && exact.0 != 0)
-        {
+        if let Some(offset) = rule.offset.as_ref().filter(|_| at.is_some() && exact.0 != 0) {
             self.problems.error_with_help(
                 &offset.place,
                 "with `at`, `offset` must be in days or weeks",
@@ -122,10 +118,7 @@ impl Builder<'_> {
             let zone = self.read(Some(written), reading::zone_or_offset)?;
             return Some(Zone::Fixed(written.text.clone(), zone));
         }
-        let written = Condition {
-            text: written.text.clone(),
-            place: written.place.clone(),
-        };
+        let written = Condition { text: written.text.clone(), place: written.place.clone() };
         let zone = self.customer_value(&written, "zone", "customer.time_zone")?;
         Some(Zone::Computed(Box::new(zone)))
     }
@@ -135,10 +128,7 @@ fn every(text: &str) -> Result<Every, String> {
     match text {
         "year" => Ok(Every::Year),
         "month" => Ok(Every::Month),
-        other => Err(format!(
-            "`every` is `{}`; expected year or month",
-            short(other)
-        )),
+        other => Err(format!("`every` is `{}`; expected year or month", short(other))),
     }
 }
 

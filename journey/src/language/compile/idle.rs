@@ -18,21 +18,17 @@ impl Builder<'_> {
         self.distinct(&types.0, "idle");
         if kinds.is_empty() {
             let message = "`idle` needs at least one signal type";
-            self.problems
-                .coded(Code::NeedsSignal)
-                .error(&way.place, message);
+            self.problems.coded(Code::NeedsSignal).error(&way.place, message);
             return None;
         }
         let Some(written) = &way.period else {
             // A `for` that could not be read has been reported already.
             if !self.problems.reported_below(&way.place.path) {
-                self.problems
-                    .coded(Code::MissingKey("for"))
-                    .error_with_help(
-                        &way.place,
-                        "`idle` needs `for`: how long the customer must be inactive",
-                        "add a duration, such as `for: 14d`",
-                    );
+                self.problems.coded(Code::MissingKey("for")).error_with_help(
+                    &way.place,
+                    "`idle` needs `for`: how long the customer must be inactive",
+                    "add a duration, such as `for: 14d`",
+                );
             }
             return None;
         };

@@ -36,10 +36,7 @@ impl Builder<'_> {
         };
         let mut options = MessageOptions {
             required: flag("required") == Some(true),
-            internal: kind
-                .goes_to(Destination::Relay)
-                .then(|| flag("internal"))
-                .flatten(),
+            internal: kind.goes_to(Destination::Relay).then(|| flag("internal")).flatten(),
             only_in_stage: flag("only_in_stage"),
             ..MessageOptions::default()
         };
@@ -47,9 +44,7 @@ impl Builder<'_> {
         // Earlier releases reject `required` and `only_in_stage` on a webhook, and silently ignore
         // `internal` and `only_in_stage` on other actions, so these uses need the feature.
         let on_webhook = kind.has_body_key()
-            && ["required", "only_in_stage"]
-                .iter()
-                .any(|key| entries.contains_key(key));
+            && ["required", "only_in_stage"].iter().any(|key| entries.contains_key(key));
         if on_webhook || options.internal.is_some() || options.only_in_stage.is_some() {
             self.features.insert(Feature::MessageOptions);
         }

@@ -74,10 +74,7 @@ impl Builder<'_> {
             let zone = self.read(Some(written), reading::zone_or_offset)?;
             return Some(Zone::Fixed(written.text.clone(), zone));
         }
-        let written = Condition {
-            text: written.text.clone(),
-            place: written.place.clone(),
-        };
+        let written = Condition { text: written.text.clone(), place: written.place.clone() };
         let zone = self.expression(&written);
         self.refuse_passing_values(&written, zone.as_ref());
         zone.map(|zone| Zone::Computed(Box::new(zone)))
@@ -125,10 +122,7 @@ impl Builder<'_> {
             .and_then(|span| span.try_weeks(weeks))
             .and_then(|span| span.try_days(days));
         let Ok(calendar) = calendar else {
-            self.problems.error(
-                &map.place,
-                "the duration is out of range (years -9999 to 9999)",
-            );
+            self.problems.error(&map.place, "the duration is out of range (years -9999 to 9999)");
             return None;
         };
         let mut words = Vec::new();
@@ -140,11 +134,6 @@ impl Builder<'_> {
             }
         }
         words.extend(map.at.as_ref().map(|at| format!("at {}", at.text)));
-        Some(Lead {
-            source: words.join(" "),
-            calendar,
-            exact: Span(0),
-            at,
-        })
+        Some(Lead { source: words.join(" "), calendar, exact: Span(0), at })
     }
 }

@@ -42,14 +42,9 @@ impl Builder<'_> {
         let Some(goal) = &journey.goal else {
             return Some(None);
         };
-        let (stage, within) = (
-            self.stage_named(&goal.stage),
-            self.optional_wait(goal.within.as_ref()),
-        );
-        Some(Some(Goal {
-            stage: stage?,
-            within: within?,
-        }))
+        let (stage, within) =
+            (self.stage_named(&goal.stage), self.optional_wait(goal.within.as_ref()));
+        Some(Some(Goal { stage: stage?, within: within? }))
     }
 
     /// Compiles the deadlines of `stage`, or of the whole journey if `stage` is `None`.
@@ -60,12 +55,7 @@ impl Builder<'_> {
     ) -> Option<Vec<Deadline>> {
         let list = definition::items(list);
         if let Some(one_too_many) = list.get(MAX_LISTED) {
-            self.at_most(
-                list.len(),
-                MAX_LISTED,
-                "deadlines in one list",
-                &one_too_many.place,
-            );
+            self.at_most(list.len(), MAX_LISTED, "deadlines in one list", &one_too_many.place);
         }
         let deadlines: Vec<_> = list
             .iter()
@@ -78,12 +68,7 @@ impl Builder<'_> {
                     Some(name) => Some(self.stage_named(name)?),
                     None => None,
                 };
-                Some(Deadline {
-                    place: place.to_string(),
-                    after: after?,
-                    escalate: escalate?,
-                    to,
-                })
+                Some(Deadline { place: place.to_string(), after: after?, escalate: escalate?, to })
             })
             .collect();
         deadlines.into_iter().collect()
@@ -95,18 +80,12 @@ impl Builder<'_> {
         self.at_most(names.len(), MAX_LISTED, "identifiers", &journey.place);
         for name in names {
             if !seen.insert(&name.text) {
-                self.problems.error(
-                    &name.place,
-                    format!("the identifier `{}` appears twice", name.text),
-                );
+                self.problems
+                    .error(&name.place, format!("the identifier `{}` appears twice", name.text));
             }
         }
         let texts: Vec<String> = names.iter().map(|name| name.text.clone()).collect();
-        let difference = self
-            .known
-            .identity
-            .as_ref()
-            .and_then(|s| s.differs_from(&texts));
+        let difference = self.known.identity.as_ref().and_then(|s| s.differs_from(&texts));
         if let (Some(message), Some(first)) = (difference, names.first()) {
             let help = "use the workspace's identifiers in their order, or remove `identify_by`";
             self.problems.warning(&first.place, message, help);
@@ -131,10 +110,7 @@ impl Builder<'_> {
             }
             None => Span(0),
         };
-        let mode = rule
-            .mode
-            .as_ref()
-            .map_or("after_exit", |mode| mode.text.as_str());
+        let mode = rule.mode.as_ref().map_or("after_exit", |mode| mode.text.as_str());
         let made = match mode {
             "never" => Reentry::Never,
             "after_exit" => return Some(Reentry::AfterExit { wait }),
@@ -184,29 +160,20 @@ impl Builder<'_> {
     }
 
     pub(super) fn variables(&mut self, journey: &definition::Journey) -> Option<Vec<Variable>> {
-        let pairs = journey
-            .variables
-            .as_ref()
-            .map_or(&[][..], |pairs| pairs.0.as_slice());
+        let pairs = journey.variables.as_ref().map_or(&[][..], |pairs| pairs.0.as_slice());
         self.at_most(pairs.len(), MAX_VARIABLES, "variables", &journey.place);
         let variables: Vec<_> = pairs
             .iter()
             .map(|(name, variable)| {
-                let kind = match variable
-                    .kind
-                    .as_ref()
-                    .map_or("any", |kind| kind.text.as_str())
-                {
+                let kind = match variable.kind.as_ref().map_or("any", |kind| kind.text.as_str()) {
                     "text" => VariableKind::Text,
                     "number" => VariableKind::Number,
                     "bool" => VariableKind::Bool,
                     "time" => VariableKind::Time,
                     "any" => VariableKind::Any,
                     other => {
-                        let place = variable
-                            .kind
-                            .as_ref()
-                            .map_or(&variable.place, |kind| &kind.place);
+                        let place =
+                            variable.kind.as_ref().map_or(&variable.place, |kind| &kind.place);
                         let message = format!(
                             "`{}` is not a variable type; expected text, number, bool, time or any",
                             crate::problem::short(other)
@@ -216,11 +183,7 @@ impl Builder<'_> {
                     }
                 };
                 let from = self.optional(variable.from.as_ref())?;
-                Some(Variable {
-                    name: name.text.clone(),
-                    kind,
-                    from,
-                })
+                Some(Variable { name: name.text.clone(), kind, from })
             })
             .collect();
         variables.into_iter().collect()

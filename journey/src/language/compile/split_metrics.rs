@@ -40,9 +40,7 @@ impl Builder<'_> {
         let kinds = &metric.on.0;
         if kinds.is_empty() {
             let message = "a metric needs at least one signal type in `on`";
-            self.problems
-                .coded(Code::MissingKey("on"))
-                .error(&metric.place, message);
+            self.problems.coded(Code::MissingKey("on")).error(&metric.place, message);
         }
         self.at_most(kinds.len(), MAX_LISTED, "signal types", &metric.place);
         for kind in kinds {

@@ -25,11 +25,7 @@ impl Builder<'_> {
             .enumerate()
             .map(|(i, way)| self.transition(Part::Transition(i).of(&*name), way))
             .collect();
-        for extra in ways
-            .iter()
-            .filter(|way| way.otherwise == Some(true))
-            .skip(1)
-        {
+        for extra in ways.iter().filter(|way| way.otherwise == Some(true)).skip(1) {
             let message = "a stage can have only one `otherwise`";
             self.problems.error(&extra.place, message);
         }
@@ -43,16 +39,9 @@ impl Builder<'_> {
         }
         Some(Stage {
             application: application.unwrap_or_default(),
-            title: stage
-                .title
-                .as_ref()
-                .map_or_else(|| name.clone(), |title| title.text.clone()),
+            title: stage.title.as_ref().map_or_else(|| name.clone(), |title| title.text.clone()),
             name,
-            description: stage
-                .description
-                .as_ref()
-                .map(|d| d.text.clone())
-                .unwrap_or_default(),
+            description: stage.description.as_ref().map(|d| d.text.clone()).unwrap_or_default(),
             end: stage.end.as_ref().map(|end| end.text.clone()),
             enter: enter?,
             leave: leave?,
@@ -68,10 +57,7 @@ impl Builder<'_> {
     /// Rejects keys that make no sense in an end stage, where an execution never waits.
     fn an_end_has_no_ways(&mut self, stage: &definition::Stage) {
         let present = [
-            (
-                "transitions",
-                stage.transitions.as_ref().is_some_and(|t| !t.is_empty()),
-            ),
+            ("transitions", stage.transitions.as_ref().is_some_and(|t| !t.is_empty())),
             ("leave", stage.leave.as_ref().is_some_and(|l| !l.is_empty())),
             ("repeat", stage.repeat.is_some()),
             ("remind", stage.remind.is_some()),
@@ -143,13 +129,11 @@ impl Builder<'_> {
         let trigger = trigger?;
         self.tests_fit(way, &trigger);
         if matches!((to, &trigger), (Some(None), Trigger::ByHand)) {
-            self.problems
-                .coded(Code::MissingKey("to when"))
-                .error_with_help(
-                    &way.place,
-                    "a transition without `to` needs a trigger or `when`",
-                    "add `on`, or use `enter` for actions that run when the visit starts",
-                );
+            self.problems.coded(Code::MissingKey("to when")).error_with_help(
+                &way.place,
+                "a transition without `to` needs a trigger or `when`",
+                "add `on`, or use `enter` for actions that run when the visit starts",
+            );
             return None;
         }
         let when = when?;
@@ -213,13 +197,11 @@ impl Builder<'_> {
             || way.keep.as_ref().is_some_and(|pairs| !pairs.0.is_empty());
         // A `to` or `do` that could not be read has been reported already.
         if !acts && !self.problems.reported_below(&way.place.path) {
-            self.problems
-                .coded(Code::MissingKey("to do keep"))
-                .error_with_help(
-                    &way.place,
-                    "a transition needs `to`, `do` or `keep`",
-                    "name the next stage with `to`, or list actions under `do` to act and stay",
-                );
+            self.problems.coded(Code::MissingKey("to do keep")).error_with_help(
+                &way.place,
+                "a transition needs `to`, `do` or `keep`",
+                "name the next stage with `to`, or list actions under `do` to act and stay",
+            );
         }
         acts && !self.problems.reported_at(&format!("{}.to", way.place.path))
     }
@@ -240,11 +222,7 @@ impl Builder<'_> {
     }
 
     fn trigger(&mut self, way: &definition::Transition) -> Option<Trigger> {
-        let delay = if way.absent.is_none() {
-            way.after.as_ref()
-        } else {
-            None
-        };
+        let delay = if way.absent.is_none() { way.after.as_ref() } else { None };
         let present: Vec<&str> = [
             ("on", way.on.is_some()),
             ("joins", way.joins.is_some()),
@@ -274,9 +252,7 @@ impl Builder<'_> {
             // An `idle` that could not be read has been reported already.
             if !self.problems.reported_below(&way.place.path) {
                 let message = "`for` applies only to `idle`";
-                self.problems
-                    .coded(Code::NeedsSignal)
-                    .error(period.place(), message);
+                self.problems.coded(Code::NeedsSignal).error(period.place(), message);
             }
             return None;
         }
@@ -288,10 +264,9 @@ impl Builder<'_> {
         }
         let bounded = matches!(present.first(), Some(&("all" | "sequence" | "absent")));
         if let (Some(within), false) = (&way.within, bounded) {
-            self.problems.coded(Code::NeedsSignal).error(
-                within.place(),
-                "`within` applies only to all, sequence and absent",
-            );
+            self.problems
+                .coded(Code::NeedsSignal)
+                .error(within.place(), "`within` applies only to all, sequence and absent");
             return None;
         }
         let within = self.optional_wait(way.within.as_ref());
@@ -306,19 +281,11 @@ impl Builder<'_> {
         }
         if let Some(all) = &way.all {
             let (kinds, filters) = self.steps(all, "all", &way.place)?;
-            return Some(Trigger::All {
-                kinds,
-                filters,
-                within: within?,
-            });
+            return Some(Trigger::All { kinds, filters, within: within? });
         }
         if let Some(sequence) = &way.sequence {
             let (kinds, filters) = self.steps(sequence, "sequence", &way.place)?;
-            return Some(Trigger::Sequence {
-                kinds,
-                filters,
-                within: within?,
-            });
+            return Some(Trigger::Sequence { kinds, filters, within: within? });
         }
         if let Some(absent) = &way.absent {
             return self.absent(way, absent, within);
@@ -332,11 +299,7 @@ impl Builder<'_> {
         if let Some(at) = &way.at {
             return self.time(at).map(Trigger::At);
         }
-        Some(if way.when.is_some() {
-            Trigger::Condition
-        } else {
-            Trigger::ByHand
-        })
+        Some(if way.when.is_some() { Trigger::Condition } else { Trigger::ByHand })
     }
 
     fn absent(
@@ -349,10 +312,8 @@ impl Builder<'_> {
         let after = match &way.after {
             None => None,
             Some(Span::Exact(text)) => {
-                let kind = definition::SignalType {
-                    text: text.text.clone(),
-                    place: text.place.clone(),
-                };
+                let kind =
+                    definition::SignalType { text: text.text.clone(), place: text.place.clone() };
                 if !crate::identifier::is_name(&kind.text) || crate::wait::exact(&kind.text).is_ok()
                 {
                     self.problems.error_with_help(
@@ -373,16 +334,11 @@ impl Builder<'_> {
             }
         };
         match within? {
-            Some(within) => Some(Trigger::Absent {
-                kind: kinds.pop()?,
-                after,
-                within,
-            }),
+            Some(within) => Some(Trigger::Absent { kind: kinds.pop()?, after, within }),
             None => {
-                self.problems.coded(Code::MissingKey("within")).error(
-                    &way.place,
-                    "`absent` needs `within`: how long to wait for the signal",
-                );
+                self.problems
+                    .coded(Code::MissingKey("within"))
+                    .error(&way.place, "`absent` needs `within`: how long to wait for the signal");
                 None
             }
         }
@@ -392,8 +348,7 @@ impl Builder<'_> {
         let mut seen = BTreeSet::new();
         for kind in kinds {
             if !seen.insert(&kind.text) {
-                self.problems
-                    .error(&kind.place, format!("`{key}` names `{}` twice", kind.text));
+                self.problems.error(&kind.place, format!("`{key}` names `{}` twice", kind.text));
             }
         }
     }

@@ -16,10 +16,8 @@ impl Builder<'_> {
         place: &Location,
     ) -> Option<Steps> {
         if written.is_empty() {
-            self.problems.error(
-                place,
-                format!("`{key}` is empty; at least one signal type is expected"),
-            );
+            self.problems
+                .error(place, format!("`{key}` is empty; at least one signal type is expected"));
         }
         let what = "signal types in one pattern";
         self.at_most(written.len(), MAX_LISTED, what, place);

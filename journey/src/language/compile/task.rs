@@ -17,10 +17,7 @@ impl Builder<'_> {
             } else {
                 self.problems.warning(
                     at,
-                    format!(
-                        "`{CANCEL_ON_LEAVE}` is ignored because it is {}",
-                        node.describe()
-                    ),
+                    format!("`{CANCEL_ON_LEAVE}` is ignored because it is {}", node.describe()),
                     "write true or false, without quotes",
                 );
             }
@@ -57,10 +54,7 @@ impl Builder<'_> {
         if let Some(twice) = outcomes.iter().find(|outcome| !seen.insert(*outcome)) {
             self.problems.warning(
                 at,
-                format!(
-                    "`{OUTCOMES}` lists `{}` twice",
-                    crate::problem::short(twice)
-                ),
+                format!("`{OUTCOMES}` lists `{}` twice", crate::problem::short(twice)),
                 "outcomes are matched in any letter case, so give each a different name",
             );
         }

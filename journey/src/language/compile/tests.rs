@@ -26,20 +26,10 @@ fn the_example_in_full_colour_compiles_as_it_is() {
     assert_eq!(compiled.stages.len(), 7);
     assert_eq!(
         compiled.reentry,
-        Reentry::AfterExit {
-            wait: crate::time::Span::from_seconds(86_400)
-        }
+        Reentry::AfterExit { wait: crate::time::Span::from_seconds(86_400) }
     );
-    assert_eq!(
-        compiled.identify_by,
-        ["application_id", "lead_id", "email", "phone"]
-    );
-    let facts: Vec<String> = compiled
-        .facts
-        .paths
-        .iter()
-        .map(ToString::to_string)
-        .collect();
+    assert_eq!(compiled.identify_by, ["application_id", "lead_id", "email", "phone"]);
+    let facts: Vec<String> = compiled.facts.paths.iter().map(ToString::to_string).collect();
     assert_eq!(facts, ["Books.Invoice.Status", "Desk.Department.Status"]);
     assert!(
         compiled.listens.contains("email.opened")
@@ -47,22 +37,10 @@ fn the_example_in_full_colour_compiles_as_it_is() {
     );
     let applied = &compiled.stages[0];
     assert_eq!(applied.transitions[0].place, "stage/applied/transition/0");
-    assert_eq!(
-        applied.transitions[0].actions[0].place,
-        "stage/applied/transition/0/do/0"
-    );
-    assert_eq!(
-        applied.deadlines[0].escalate[0].place,
-        "stage/applied/deadline/0/escalate/0"
-    );
-    assert_eq!(
-        applied.repeats[0].actions[0].place,
-        "stage/applied/repeat/0/do/0"
-    );
-    assert!(matches!(
-        applied.transitions[1].trigger,
-        Trigger::Absent { .. }
-    ));
+    assert_eq!(applied.transitions[0].actions[0].place, "stage/applied/transition/0/do/0");
+    assert_eq!(applied.deadlines[0].escalate[0].place, "stage/applied/deadline/0/escalate/0");
+    assert_eq!(applied.repeats[0].actions[0].place, "stage/applied/repeat/0/do/0");
+    assert!(matches!(applied.transitions[1].trigger, Trigger::Absent { .. }));
     assert!(
         matches!(&applied.transitions[0].actions[0].body, Body::Map(map) if map.contains_key("id"))
     );
@@ -102,15 +80,9 @@ fn json_is_read_as_yaml_is() {
 fn an_unquoted_no_is_a_string() {
     let text = "journey: no\ntitle: off\nentry: [{ on: a.b }]\nstages: [{ stage: yes, end: on }]";
     let compiled = checked(text).compiled;
+    assert_eq!((compiled.name.as_str(), compiled.title.as_str()), ("no", "off"));
     assert_eq!(
-        (compiled.name.as_str(), compiled.title.as_str()),
-        ("no", "off")
-    );
-    assert_eq!(
-        (
-            compiled.stages[0].name.as_str(),
-            compiled.stages[0].end.as_deref()
-        ),
+        (compiled.stages[0].name.as_str(), compiled.stages[0].end.as_deref()),
         ("yes", Some("on"))
     );
 }
@@ -136,26 +108,15 @@ stages:
     end: done
 ";
     let problems = Journey::compile(text, &Known::default()).unwrap_err();
-    let found: Vec<(u32, u32, &str)> = problems
-        .iter()
-        .map(|p| (p.line, p.column, p.path.as_str()))
-        .collect();
+    let found: Vec<(u32, u32, &str)> =
+        problems.iter().map(|p| (p.line, p.column, p.path.as_str())).collect();
     // An invalid name stops compilation, so the other problems appear only once it is fixed.
-    assert_eq!(
-        found,
-        [
-            (1, 10, "journey"),
-            (2, 1, "tilte"),
-            (8, 5, "stages[0].transitons")
-        ]
-    );
+    assert_eq!(found, [(1, 10, "journey"), (2, 1, "tilte"), (8, 5, "stages[0].transitons")]);
     assert_eq!(problems[1].help.as_deref(), Some("did you mean `title`?"));
 
-    let problems = Journey::compile(
-        &text.replace("journey: Loan", "journey: loan"),
-        &Known::default(),
-    )
-    .unwrap_err();
+    let problems =
+        Journey::compile(&text.replace("journey: Loan", "journey: loan"), &Known::default())
+            .unwrap_err();
     let found: Vec<(u32, u32, &str)> = problems
         .iter()
         .filter(|p| p.severity == Severity::Error)
@@ -185,10 +146,7 @@ fn due(wait: &str) -> String {
         Ok(checked) => checked.compiled,
         Err(problems) => return problems[0].message.clone(),
     };
-    let key = crate::signal::Identifier {
-        name: "id".to_owned(),
-        value: "1".to_owned(),
-    };
+    let key = crate::signal::Identifier { name: "id".to_owned(), value: "1".to_owned() };
     let since = crate::customer::Attribute {
         value: crate::value::Value::String("2026-12-24T18:00:00Z".to_owned()),
         occurred: crate::time::Time(0),
@@ -208,12 +166,7 @@ fn due(wait: &str) -> String {
         activity: Default::default(),
     };
     let now = crate::time::Time::parse("2026-11-20T14:00:00Z").unwrap();
-    let scope = crate::expr::Scope {
-        signal: None,
-        customer: &customer,
-        execution: None,
-        now,
-    };
+    let scope = crate::expr::Scope { signal: None, customer: &customer, execution: None, now };
     match &compiled.stages[0].transitions[0].trigger {
         Trigger::After(wait) => match wait.due(now, &compiled.base, &scope) {
             Ok(time) => format!("{time} ({})", wait.source),
@@ -250,10 +203,7 @@ fn waits_have_these_forms() {
             "{ field: customer.renewal, offset: -3d }",
             "2026-12-21T18:00:00Z (customer.renewal offset -3d)",
         ),
-        (
-            "{ field: customer.nothing }",
-            "Unknown([\"customer.nothing\"])",
-        ),
+        ("{ field: customer.nothing }", "Unknown([\"customer.nothing\"])"),
         (
             "{ field: customer.id }",
             "Error(\"`customer.id` is not a valid time; expected a time like 2026-03-01T09:00:00Z or a date like 2026-03-01, found `1`\")",
@@ -296,13 +246,7 @@ stages:
         .enter
         .iter()
         .map(|a| {
-            format!(
-                "{} {} {:?} {:?}",
-                a.place,
-                a.kind,
-                a.to.as_ref().map(|t| &t.source),
-                a.awaited
-            )
+            format!("{} {} {:?} {:?}", a.place, a.kind, a.to.as_ref().map(|t| &t.source), a.awaited)
         })
         .collect();
     assert_eq!(
@@ -315,19 +259,12 @@ stages:
             "stage/x/enter/4 task Some(\"{{ vars.team }}\") None",
         ]
     );
-    let Body::Map(body) = &compiled.stages[0].enter[0].body else {
-        panic!("the body is a map")
-    };
+    let Body::Map(body) = &compiled.stages[0].enter[0].body else { panic!("the body is a map") };
     assert!(matches!(&body["id"], Body::Text(t) if t.source == "{{ customer.id }}"));
     assert!(matches!(&body["n"], Body::Plain(crate::value::Value::Double(n)) if *n == 1.5));
-    let Body::List(list) = &body["list"] else {
-        panic!("the list is a list")
-    };
+    let Body::List(list) = &body["list"] else { panic!("the list is a list") };
     assert!(matches!(&list[0], Body::Plain(crate::value::Value::String(no)) if no == "no"));
-    assert!(matches!(
-        &list[1],
-        Body::Plain(crate::value::Value::Bool(true))
-    ));
+    assert!(matches!(&list[1], Body::Plain(crate::value::Value::Bool(true))));
     assert!(matches!(&list[2], Body::Plain(crate::value::Value::Null)));
 
     let problems = Journey::compile(text, &known(&["crn"])).unwrap_err();
@@ -338,10 +275,7 @@ stages:
         .collect();
     assert_eq!(
         help,
-        [
-            (8, Some("did you mean `crn`?".to_owned())),
-            (9, Some("did you mean `crn`?".to_owned()))
-        ]
+        [(8, Some("did you mean `crn`?".to_owned())), (9, Some("did you mean `crn`?".to_owned()))]
     );
 }
 
@@ -352,10 +286,7 @@ fn a_problem_within_an_expression_is_reported_where_it_is() {
             "journey: j\nstages:\n  - stage: x\n    transitions:\n      - to: x\n        on: a.b\n        when: {when}\n"
         );
         let problems = Journey::compile(&text, &Known::default()).unwrap_err();
-        let error = problems
-            .iter()
-            .find(|p| p.severity == Severity::Error)
-            .unwrap();
+        let error = problems.iter().find(|p| p.severity == Severity::Error).unwrap();
         (error.line, error.column)
     };
     assert_eq!(at("vars.a == )"), (7, 25));
@@ -373,25 +304,16 @@ fn empty_and_misplaced_values_are_reported_with_their_location() {
     };
     // (text, everything that is reported)
     let cases: Vec<(String, &[&str])> = vec![
-        (
-            format!("{head}stages: []"),
-            &["1:1 a journey needs at least one stage"],
-        ),
+        (format!("{head}stages: []"), &["1:1 a journey needs at least one stage"]),
         (
             format!("{head}goal: {{ stage: y }}\nstages: []"),
-            &[
-                "1:1 a journey needs at least one stage",
-                "3:16 there is no stage `y`",
-            ],
+            &["1:1 a journey needs at least one stage", "3:16 there is no stage `y`"],
         ),
         (
             stage("transitions: [{ to: y, on: [] }]"),
             &["4:43 the list is empty; expected at least one item"],
         ),
-        (
-            stage("transitions: [{ to: y, on: c.d, do: [] }], enter: [], leave: []"),
-            &[],
-        ),
+        (stage("transitions: [{ to: y, on: c.d, do: [] }], enter: [], leave: []"), &[]),
         (
             stage("repeat: [{ every: { days: 0 }, do: [] }], transitions: [{ to: y, on: c.d }]"),
             &["4:42 expected a whole number from 1 to 1000000, found 0"],
@@ -424,10 +346,8 @@ fn empty_and_misplaced_values_are_reported_with_their_location() {
             Ok(checked) => checked.warnings,
             Err(problems) => problems,
         };
-        let found: Vec<String> = problems
-            .iter()
-            .map(|p| format!("{}:{} {}", p.line, p.column, p.message))
-            .collect();
+        let found: Vec<String> =
+            problems.iter().map(|p| format!("{}:{} {}", p.line, p.column, p.message)).collect();
         let same = found.len() == expected.len()
             && found.iter().zip(expected).all(|(f, e)| f.starts_with(e));
         assert!(same, "\n{text}\nexpected {expected:#?}\nfound {found:#?}");

@@ -74,10 +74,7 @@ impl Builder<'_> {
         if crate::reading::iso_time(text, &TimeZone::UTC).is_none() {
             return self.expression(condition);
         }
-        self.expression(&Condition {
-            text: format!("'{text}'"),
-            place: condition.place.clone(),
-        })
+        self.expression(&Condition { text: format!("'{text}'"), place: condition.place.clone() })
     }
 
     pub(super) fn optional(&mut self, condition: Option<&Condition>) -> Option<Option<Expression>> {
@@ -119,9 +116,7 @@ impl Builder<'_> {
         }
         match self.parse_text(prose) {
             Ok(template) => {
-                template
-                    .expressions()
-                    .for_each(|e| self.mentioned(e, &prose.place));
+                template.expressions().for_each(|e| self.mentioned(e, &prose.place));
                 if template.has_fallback() {
                     self.features.insert(Feature::TemplateFallback);
                 }
@@ -186,11 +181,7 @@ impl Builder<'_> {
         let Some((line, column)) = refused.place.filter(|_| prose.text.contains('\n')) else {
             return (place, message);
         };
-        let wanted = prose
-            .text
-            .lines()
-            .nth(line as usize - 1)
-            .unwrap_or_default();
+        let wanted = prose.text.lines().nth(line as usize - 1).unwrap_or_default();
         let skipped = (place.line + line).saturating_sub(2) as usize;
         let mut nearby = self.document.lines().zip(1..).skip(skipped).take(2);
         match nearby.find_map(|(text, number)| Some((text.strip_suffix(wanted)?, number))) {
@@ -211,9 +202,7 @@ impl Builder<'_> {
             let numbers = numbers.map(|path| (path, place.clone()));
             self.texts.uses.numbers.extend(numbers);
         }
-        self.texts
-            .facts
-            .extend(expression.mentions().iter().cloned());
+        self.texts.facts.extend(expression.mentions().iter().cloned());
         for kind in expression.happened() {
             self.texts.happened.insert(kind.clone());
             self.texts.uses.happened.push((kind.clone(), place.clone()));
@@ -261,14 +250,9 @@ impl Builder<'_> {
         let mut place = place.clone();
         if let (Some(inner), Some((line, column))) = (place.inner, refused.place) {
             // The string appears verbatim in the document, so positions in it map directly.
-            place.column = if line == 1 {
-                inner + column - 1
-            } else {
-                column
-            };
+            place.column = if line == 1 { inner + column - 1 } else { column };
             place.line += line - 1;
         }
-        self.problems
-            .error(&place, format!("{what} {}", refused.message));
+        self.problems.error(&place, format!("{what} {}", refused.message));
     }
 }

@@ -48,17 +48,10 @@ impl Builder<'_> {
         let policy = self.known.contact.clone();
         if kind.goes_to(Destination::Worker) {
             options.call_topic = text("topic").filter(|_| !is_exempt);
-            if policy
-                .as_ref()
-                .is_none_or(|policy| policy.topic(&name).is_none())
-            {
+            if policy.as_ref().is_none_or(|policy| policy.topic(&name).is_none()) {
                 return;
             }
-        } else if is_email
-            && policy
-                .as_ref()
-                .is_some_and(|policy| policy.topics().is_empty())
-        {
+        } else if is_email && policy.as_ref().is_some_and(|policy| policy.topics().is_empty()) {
             // Files from earlier releases may have this key, and must still publish.
             self.problems.warning(
                 at,
@@ -84,11 +77,7 @@ impl Builder<'_> {
             return;
         }
         let to = text("to").unwrap_or_default();
-        let sends_messages = self
-            .known
-            .definitions
-            .get(&to)
-            .is_some_and(|d| d.has_messages());
+        let sends_messages = self.known.definitions.get(&to).is_some_and(|d| d.has_messages());
         if is_exempt {
             self.problems.warning(at, "`topic` is ignored, because required and internal messages are sent despite opt-outs", "remove one of the two keys");
         } else if !is_email && !sends_messages && policy.is_some_and(|policy| !policy.concerns(&to))

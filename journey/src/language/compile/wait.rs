@@ -19,10 +19,8 @@ impl Builder<'_> {
             Span::Exact(text) => {
                 let kind = self.exact(text)?;
                 if kind.0 < 0 {
-                    self.problems.error(
-                        &text.place,
-                        format!("the wait `{}` is in the past", text.text),
-                    );
+                    self.problems
+                        .error(&text.place, format!("the wait `{}` is in the past", text.text));
                     return None;
                 }
                 Some(Wait {
@@ -124,10 +122,7 @@ impl Builder<'_> {
     }
 
     fn computed_zone(&mut self, written: &Prose) -> Option<Expression> {
-        let written = Condition {
-            text: written.text.clone(),
-            place: written.place.clone(),
-        };
+        let written = Condition { text: written.text.clone(), place: written.place.clone() };
         let zone = self.expression(&written)?;
         for name in ["signal", "now"].into_iter().filter(|name| zone.uses(name)) {
             self.problems.error_with_help(
@@ -152,37 +147,26 @@ impl Builder<'_> {
     fn calendar(&mut self, c: &Calendar, local: &Local) -> Option<WaitKind> {
         let zone = self.fixed_zone(c.zone.as_ref());
         let at = self.read(c.at.as_ref(), clock);
-        let spans = [&c.days, &c.weeks, &c.months, &c.years]
-            .iter()
-            .any(|s| s.is_some());
-        let forms = [
-            spans,
-            c.date.is_some(),
-            c.field.is_some(),
-            c.business.is_some(),
-        ];
+        let spans = [&c.days, &c.weeks, &c.months, &c.years].iter().any(|s| s.is_some());
+        let forms = [spans, c.date.is_some(), c.field.is_some(), c.business.is_some()];
         let forms = forms.iter().filter(|form| **form).count();
         if forms == 0 && self.problems.reported_below(&c.place.path) {
             // The key that selects the form is invalid, which has been reported already.
             return None;
         }
         if forms > 1 || (forms == 0 && c.weekdays.is_none()) {
-            self.problems
-                .error(&c.place, format!("a wait written as a map needs {FORMS}"));
+            self.problems.error(&c.place, format!("a wait written as a map needs {FORMS}"));
             return None;
         }
         let business_only = c.hours.is_some() || c.holidays.is_some();
         if business_only && c.business.is_none() {
-            self.problems
-                .error(&c.place, "`hours` and `holidays` apply only to `business`");
+            self.problems.error(&c.place, "`hours` and `holidays` apply only to `business`");
         }
         if c.offset.is_some() && c.field.is_none() {
-            self.problems
-                .error(&c.place, "`offset` applies only to `field`");
+            self.problems.error(&c.place, "`offset` applies only to `field`");
         }
         if c.at.is_some() && c.business.is_some() {
-            self.problems
-                .error(&c.place, "`at` cannot be used with `business`");
+            self.problems.error(&c.place, "`at` cannot be used with `business`");
         }
         if let Some(date) = &c.date {
             let is_local = local.zone.is_some() || local.weekdays.is_some();
@@ -202,37 +186,23 @@ impl Builder<'_> {
             let local: civil::DateTime = self.read(Some(date), date_of)?;
             let local = at.map_or(local, |at| local.date().to_datetime(at));
             let point = self.point(local, &zone, &c.place)?;
-            return Some(if is_local {
-                WaitKind::Date { time: local, zone }
-            } else {
-                point
-            });
+            return Some(if is_local { WaitKind::Date { time: local, zone } } else { point });
         }
         if let Some(field) = &c.field {
             let offset = match &c.offset {
                 Some(offset) => self.exact(offset)?,
                 None => crate::time::Span(0),
             };
-            return Some(WaitKind::Field {
-                field: self.time(field)?,
-                offset,
-                at,
-                zone,
-            });
+            return Some(WaitKind::Field { field: self.time(field)?, offset, at, zone });
         }
         if let Some(business) = &c.business {
             let span = self.exact(business)?;
             if span.0 < 0 || span > wait::LONGEST_BUSINESS {
-                self.problems.error(
-                    &business.place,
-                    "business time must be between 0 and 10000 hours",
-                );
+                self.problems
+                    .error(&business.place, "business time must be between 0 and 10000 hours");
                 return None;
             }
-            return Some(WaitKind::Business {
-                span,
-                open: self.open(c, zone)?,
-            });
+            return Some(WaitKind::Business { span, open: self.open(c, zone)? });
         }
         let number = |count: &Option<Count>| i64::from(count.as_ref().map_or(0, |c| c.number));
         let span = jiff::Span::new()
@@ -243,10 +213,7 @@ impl Builder<'_> {
         match span {
             Ok(span) => Some(WaitKind::Calendar { span, at, zone }),
             Err(_) => {
-                self.problems.error(
-                    &c.place,
-                    "the duration is out of range (years -9999 to 9999)",
-                );
+                self.problems.error(&c.place, "the duration is out of range (years -9999 to 9999)");
                 None
             }
         }
@@ -261,8 +228,7 @@ impl Builder<'_> {
         match wait::instant(local, zone) {
             Ok(time) => Some(WaitKind::Point(time)),
             Err(_) => {
-                self.problems
-                    .error(place, "the date is out of range (years -9999 to 9999)");
+                self.problems.error(place, "the date is out of range (years -9999 to 9999)");
                 None
             }
         }
@@ -276,23 +242,15 @@ impl Builder<'_> {
             None => [true, true, true, true, true, false, false],
         };
         if !weekdays.contains(&true) {
-            self.problems.error(
-                &c.place,
-                "there are no business hours, because `weekdays` is empty",
-            );
+            self.problems
+                .error(&c.place, "there are no business hours, because `weekdays` is empty");
             return None;
         }
         let mut holidays = BTreeSet::new();
         for day in super::listed(c.holidays.as_ref()) {
             holidays.extend(self.read(Some(day), date_of::<civil::Date>));
         }
-        Some(BusinessHours {
-            from,
-            to,
-            weekdays,
-            holidays,
-            zone,
-        })
+        Some(BusinessHours { from, to, weekdays, holidays, zone })
     }
 
     /// Parses a string with the given function, and reports any error.
@@ -348,23 +306,16 @@ fn open_hours(text: &str) -> Result<(civil::Time, civil::Time), String> {
     };
     let (from, to) = text.split_once('-').ok_or_else(refuse)?;
     let (from, to) = (clock(from.trim())?, clock(to.trim())?);
-    if from < to {
-        Ok((from, to))
-    } else {
-        Err(refuse())
-    }
+    if from < to { Ok((from, to)) } else { Err(refuse()) }
 }
 
 fn weekday(text: &str) -> Result<usize, String> {
-    wait::WEEKDAYS
-        .iter()
-        .position(|day| *day == text)
-        .ok_or_else(|| {
-            format!(
-                "`{}` is not a day of the week; expected mon, tue, wed, thu, fri, sat or sun",
-                crate::problem::short(text)
-            )
-        })
+    wait::WEEKDAYS.iter().position(|day| *day == text).ok_or_else(|| {
+        format!(
+            "`{}` is not a day of the week; expected mon, tue, wed, thu, fri, sat or sun",
+            crate::problem::short(text)
+        )
+    })
 }
 
 fn day_list(days: &[Prose]) -> String {
@@ -375,30 +326,15 @@ fn day_list(days: &[Prose]) -> String {
 /// Describes a calendar wait in a few words.
 fn source(c: &Calendar) -> String {
     let mut parts = Vec::new();
-    for (name, count) in [
-        ("years", &c.years),
-        ("months", &c.months),
-        ("weeks", &c.weeks),
-        ("days", &c.days),
-    ] {
-        parts.extend(
-            count
-                .as_ref()
-                .map(|count| format!("{} {name}", count.number)),
-        );
+    for (name, count) in
+        [("years", &c.years), ("months", &c.months), ("weeks", &c.weeks), ("days", &c.days)]
+    {
+        parts.extend(count.as_ref().map(|count| format!("{} {name}", count.number)));
     }
     parts.extend(c.date.as_ref().map(|date| date.text.clone()));
     parts.extend(c.field.as_ref().map(|field| field.text.clone()));
-    parts.extend(
-        c.offset
-            .as_ref()
-            .map(|offset| format!("offset {}", offset.text)),
-    );
-    parts.extend(
-        c.business
-            .as_ref()
-            .map(|business| format!("{} of business time", business.text)),
-    );
+    parts.extend(c.offset.as_ref().map(|offset| format!("offset {}", offset.text)));
+    parts.extend(c.business.as_ref().map(|business| format!("{} of business time", business.text)));
     if let (Some(days), None) = (&c.weekdays, &c.business) {
         let lead = if parts.is_empty() { "the next" } else { "on" };
         parts.push(format!("{lead} {}", day_list(days)));

@@ -19,12 +19,7 @@ pub(crate) struct Location {
 
 impl Location {
     pub(crate) fn of(node: &Node, path: &str) -> Location {
-        Location {
-            path: path.to_owned(),
-            line: node.line,
-            column: node.column,
-            inner: node.inner,
-        }
+        Location { path: path.to_owned(), line: node.line, column: node.column, inner: node.inner }
     }
 }
 
@@ -100,10 +95,7 @@ impl Problems {
     /// Whether a problem has been reported for any key nested under `path`.
     pub(crate) fn reported_below(&self, path: &str) -> bool {
         self.list.iter().any(|problem| {
-            problem
-                .path
-                .strip_prefix(path)
-                .is_some_and(|rest| rest.starts_with('.'))
+            problem.path.strip_prefix(path).is_some_and(|rest| rest.starts_with('.'))
         })
     }
 
@@ -204,10 +196,7 @@ impl<'n> Map<'n> {
             return None;
         };
         repeated(entries, path, problems);
-        for (key, _) in entries
-            .iter()
-            .filter(|(key, _)| !keys.contains(&key.name.as_str()))
-        {
+        for (key, _) in entries.iter().filter(|(key, _)| !keys.contains(&key.name.as_str())) {
             let place = key_place(key, path);
             let message = format!("`{}` is not a valid key for {what}", short(&key.name));
             match nearest(&key.name, keys.iter().copied()) {
@@ -221,12 +210,7 @@ impl<'n> Map<'n> {
                 ),
             }
         }
-        Some(Map {
-            entries,
-            node,
-            path,
-            what,
-        })
+        Some(Map { entries, node, path, what })
     }
 
     pub(crate) fn field<T: Read>(&self, key: &'static str, problems: &mut Problems) -> Option<T> {
@@ -269,9 +253,5 @@ pub(crate) fn key_place(key: &Key, path: &str) -> Location {
 }
 
 pub(crate) fn below(path: &str, key: &str) -> String {
-    if path.is_empty() {
-        key.to_owned()
-    } else {
-        format!("{path}.{key}")
-    }
+    if path.is_empty() { key.to_owned() } else { format!("{path}.{key}") }
 }

@@ -104,18 +104,14 @@ fn scalar(node: &Node, path: &str, wanted: &str, problems: &mut Problems) -> Opt
 }
 
 fn wrong(node: &Node, path: &str, wanted: &str, problems: &mut Problems) {
-    problems.error(
-        &Location::of(node, path),
-        format!("expected {wanted}, found {}", node.describe()),
-    );
+    problems
+        .error(&Location::of(node, path), format!("expected {wanted}, found {}", node.describe()));
 }
 
 pub(crate) fn is_slug(text: &str) -> bool {
     text.len() <= 32
         && text.starts_with(|c: char| c.is_ascii_lowercase())
-        && text
-            .chars()
-            .all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '_')
+        && text.chars().all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '_')
 }
 
 const SLUG: &str =
@@ -242,13 +238,7 @@ impl<T: Read> Read for Pairs<T> {
                 not_a_name(&key.name, &place, problems);
             }
             if let Some(value) = T::read(node, &below(path, &key.name), problems) {
-                pairs.push((
-                    Slug {
-                        text: key.name.clone(),
-                        place,
-                    },
-                    value,
-                ));
+                pairs.push((Slug { text: key.name.clone(), place }, value));
             }
         }
         Some(Pairs(pairs))
@@ -297,10 +287,8 @@ impl Read for Action {
             problems.error_with_help(&key_place(key, path), message, help);
             return None;
         };
-        let body = EndpointBody {
-            node: body.clone(),
-            place: Location::of(body, &below(path, &key.name)),
-        };
+        let body =
+            EndpointBody { node: body.clone(), place: Location::of(body, &below(path, &key.name)) };
         Some(Action { kind, body, place })
     }
 }
@@ -369,10 +357,7 @@ impl<S: JsonSchema, F: JsonSchema> JsonSchema for Shorthand<S, F> {
     }
 
     fn json_schema(generator: &mut SchemaGenerator) -> Schema {
-        let (short, full) = (
-            generator.subschema_for::<S>(),
-            generator.subschema_for::<F>(),
-        );
+        let (short, full) = (generator.subschema_for::<S>(), generator.subschema_for::<F>());
         json_schema!({ "anyOf": [short, full] })
     }
 }

@@ -40,15 +40,8 @@ impl Input {
     }
 
     pub(super) fn mismatch(&self, found: &str) -> String {
-        let article = if self.kind == InputKind::Text {
-            ""
-        } else {
-            "a "
-        };
-        format!(
-            "the input `{}` must be {article}{}, found {found}",
-            self.name, self.kind
-        )
+        let article = if self.kind == InputKind::Text { "" } else { "a " };
+        format!("the input `{}` must be {article}{}, found {found}", self.name, self.kind)
     }
 }
 
@@ -110,11 +103,7 @@ impl Definition {
     /// # Errors
     /// The operation does not exist, or an input is unknown, missing or of the wrong type.
     pub fn call(&self, action: &Action) -> Result<Call<'_>, String> {
-        let mut call = Call {
-            definition: self,
-            operation: None,
-            inputs: BTreeMap::new(),
-        };
+        let mut call = Call { definition: self, operation: None, inputs: BTreeMap::new() };
         if self.operations.is_empty() {
             return Ok(call);
         }
@@ -137,8 +126,7 @@ impl Definition {
                 return Err(operation.missing(input));
             }
             let default = input.default.clone();
-            call.inputs
-                .extend(default.map(|value| (input.name.clone(), value)));
+            call.inputs.extend(default.map(|value| (input.name.clone(), value)));
         }
         call.operation = Some(operation);
         Ok(call)
@@ -167,13 +155,9 @@ pub fn record_of(definition: Option<&Definition>, action: &Action) -> Option<Vec
         let call = definition.call(action).ok()?;
         if let Some(operation) = call.operation.filter(|op| !op.order_by.is_empty()) {
             let bindings = call.bindings();
-            let values = Values {
-                bindings: &bindings,
-            };
+            let values = Values { bindings: &bindings };
             let keys = operation.order_by.iter().map(|key| values.eval(key));
-            return keys
-                .map(|key| Some(key.ok()?.unwrap_or(Value::Null).to_text()))
-                .collect();
+            return keys.map(|key| Some(key.ok()?.unwrap_or(Value::Null).to_text())).collect();
         }
     }
     let needs_id = match action.kind {

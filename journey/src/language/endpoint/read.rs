@@ -17,23 +17,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 const METHODS: [&str; 5] = ["GET", "POST", "PUT", "PATCH", "DELETE"];
 /// Headers that control routing or framing.
-const TRANSPORT_HEADERS: [&str; 6] = [
-    "host",
-    "content-length",
-    "transfer-encoding",
-    "connection",
-    "upgrade",
-    "te",
-];
+const TRANSPORT_HEADERS: [&str; 6] =
+    ["host", "content-length", "transfer-encoding", "connection", "upgrade", "te"];
 /// Names that an input cannot have, because actions or expressions already use them.
-const RESERVED: [&str; 6] = [
-    OPERATION,
-    IDEMPOTENCY_KEY,
-    "await",
-    "status",
-    "headers",
-    "body",
-];
+const RESERVED: [&str; 6] = [OPERATION, IDEMPOTENCY_KEY, "await", "status", "headers", "body"];
 
 type Entries<'a> = Vec<(&'a str, &'a Node)>;
 
@@ -49,19 +36,14 @@ fn entries(node: &Node) -> Result<Entries<'_>, String> {
         NodeKind::Map(map) => map.as_slice(),
         NodeKind::Null => &[],
         _ => {
-            return Err(at(
-                node,
-                format!("expected a map, found {}", node.describe()),
-            ));
+            return Err(at(node, format!("expected a map, found {}", node.describe())));
         }
     };
     let mut seen = BTreeSet::new();
     match map.iter().find(|(key, _)| !seen.insert(key.name.clone())) {
-        Some((key, _)) => Err(format!(
-            "line {}: the key `{}` appears twice",
-            key.line,
-            short(&key.name)
-        )),
+        Some((key, _)) => {
+            Err(format!("line {}: the key `{}` appears twice", key.line, short(&key.name)))
+        }
         None => Ok(map.iter().map(|(k, v)| (k.name.as_str(), v)).collect()),
     }
 }
@@ -69,14 +51,10 @@ fn entries(node: &Node) -> Result<Entries<'_>, String> {
 fn text(node: &Node) -> Result<String, String> {
     match (&node.kind, &node.plain) {
         (NodeKind::Text(text), _) | (_, Some(text)) => Ok(text.clone()),
-        (NodeKind::Map(_), _) => Err(at(
-            node,
-            "expected text, found a map; text that starts with `{` needs quotes",
-        )),
-        _ => Err(at(
-            node,
-            format!("expected text, found {}", node.describe()),
-        )),
+        (NodeKind::Map(_), _) => {
+            Err(at(node, "expected text, found a map; text that starts with `{` needs quotes"))
+        }
+        _ => Err(at(node, format!("expected text, found {}", node.describe()))),
     }
 }
 
@@ -341,10 +319,7 @@ fn operation(name: &str, node: &Node, auth: Option<&Auth>) -> Result<Operation, 
     let method = fields.text("method")?;
     let method = method.map_or_else(|| "POST".to_owned(), |m| m.to_ascii_uppercase());
     if !METHODS.contains(&method.as_str()) {
-        return Err(at(
-            node,
-            format!("`method` must be one of {}", METHODS.join(", ")),
-        ));
+        return Err(at(node, format!("`method` must be one of {}", METHODS.join(", "))));
     }
     let body = match (fields.get("json"), fields.get("form")) {
         (None, None) => None,
@@ -357,10 +332,7 @@ fn operation(name: &str, node: &Node, auth: Option<&Auth>) -> Result<Operation, 
     for (name, node) in fields.entries("headers")? {
         check_header(name, auth).map_err(|why| at(node, why))?;
         let value = Shape::read(Value::String(text(node)?), &names);
-        headers.push((
-            name.to_ascii_lowercase(),
-            value.map_err(|why| at(node, why))?,
-        ));
+        headers.push((name.to_ascii_lowercase(), value.map_err(|why| at(node, why))?));
     }
     let keys = match fields.get("order_by") {
         None => &[][..],
@@ -391,9 +363,8 @@ fn operation(name: &str, node: &Node, auth: Option<&Auth>) -> Result<Operation, 
         let mut pieces = path.pieces.iter();
         pieces.any(|piece| matches!(piece, Piece::Value(value) if value.source == name))
     };
-    if let Some(Input { name, .. }) = inputs
-        .iter()
-        .find(|one| one.slashes && !is_in_path(&one.name))
+    if let Some(Input { name, .. }) =
+        inputs.iter().find(|one| one.slashes && !is_in_path(&one.name))
     {
         let why = format!("`slashes` has no effect unless `path` contains `{{{{ {name} }}}}`");
         return Err(at(node, why));

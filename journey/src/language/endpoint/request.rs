@@ -51,9 +51,7 @@ impl Call<'_> {
         let key = Value::String(idempotency_key.to_owned());
         let mut bindings = self.bindings();
         bindings.push((IDEMPOTENCY_KEY, &key));
-        let values = Values {
-            bindings: &bindings,
-        };
+        let values = Values { bindings: &bindings };
         request.method.clone_from(&operation.method);
         request.path = path(operation, &values)?;
         let query = fields("query", operation.query.fill(&values)?)?;

@@ -85,16 +85,11 @@ impl Call<'_> {
                 Some(rule) => eval(rule).map_err(|miss| unusable(rule, miss)),
             });
         }
-        let explained = self
-            .rule(|rules| &rules.error)
-            .and_then(|rule| eval(rule).ok());
+        let explained = self.rule(|rules| &rules.error).and_then(|rule| eval(rule).ok());
         let explained = explained.filter(|value| *value != Value::Null);
         let mut why = explained.as_ref().unwrap_or(&response.body).to_text();
         if let (Some(rule), true, None) = (done, is_success, &explained) {
-            why = format!(
-                "`{}` is not true for the response {why}",
-                short(&rule.source)
-            );
+            why = format!("`{}` is not true for the response {why}", short(&rule.source));
         }
         let retry = self.rule(|rules| &rules.retry).map(eval);
         match (response.status, retry) {

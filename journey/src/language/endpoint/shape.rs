@@ -39,10 +39,7 @@ pub(super) struct Values<'a> {
 pub(super) fn expression(source: &str, names: &[&str]) -> Result<Expression, String> {
     let parsed = Expression::read(source.trim())
         .map_err(|refused| format!("`{}` {}", short(source), refused.message))?;
-    let unknown = parsed
-        .roots()
-        .into_iter()
-        .find(|root| !names.contains(root));
+    let unknown = parsed.roots().into_iter().find(|root| !names.contains(root));
     if let Some(name) = unknown {
         let help = super::suggest(name, "available names", names.iter().copied());
         return Err(format!("`{}` is not defined; {help}", short(name)));
@@ -58,10 +55,9 @@ impl Values<'_> {
             Ok(value) => Ok(Some(value)),
             Err(Miss::Unknown(_)) if expression.roots().into_iter().any(is_omitted) => Ok(None),
             Err(Miss::Unknown(paths)) => Err(format!("{} is missing", paths.join(", "))),
-            Err(Miss::Error(error)) => Err(format!(
-                "`{}` cannot be evaluated: {error}",
-                short(&expression.source)
-            )),
+            Err(Miss::Error(error)) => {
+                Err(format!("`{}` cannot be evaluated: {error}", short(&expression.source)))
+            }
         }
     }
 }
@@ -81,10 +77,7 @@ impl Text {
         if !rest.is_empty() {
             pieces.push(Piece::Literal(rest.to_owned()));
         }
-        Ok(Text {
-            source: source.to_owned(),
-            pieces,
-        })
+        Ok(Text { source: source.to_owned(), pieces })
     }
 
     fn fill(&self, values: &Values<'_>) -> Result<Option<String>, String> {

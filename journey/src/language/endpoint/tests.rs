@@ -100,10 +100,7 @@ fn forms_nest_with_brackets() {
         request(&action(ActionKind::Webhook, &body)).map(|request| request.payload)
     };
     let expected = pairs(&[("a[b]", "1"), ("c[0]", "true")]);
-    assert_eq!(
-        form(r#"{"a":{"b":1},"c":[true]}"#),
-        Ok(Payload::Form(expected))
-    );
+    assert_eq!(form(r#"{"a":{"b":1},"c":[true]}"#), Ok(Payload::Form(expected)));
     assert!(form(r#"{"a":{"b][c":1}}"#).is_err());
 }
 
@@ -116,13 +113,8 @@ fn an_input_with_slashes_spans_segments_but_cannot_leave_the_path() {
         let call = definition.call(&action(ActionKind::Create, &body))?;
         call.request("key", Vec::new()).map(|request| request.path)
     };
-    assert_eq!(
-        path("portal/a b?").as_deref(),
-        Ok("/v1/portal/a%20b%3F/a%2Fb")
-    );
-    for record in [
-        "../a", "a/..", "a/./b", "/a", "a/", "a//b", "a\\..\\b", "a/..;/b", "%2e%2e/a",
-    ] {
+    assert_eq!(path("portal/a b?").as_deref(), Ok("/v1/portal/a%20b%3F/a%2Fb"));
+    for record in ["../a", "a/..", "a/./b", "/a", "a/", "a//b", "a\\..\\b", "a/..;/b", "%2e%2e/a"] {
         assert!(path(record).is_err(), "{record}");
     }
 }
@@ -131,35 +123,15 @@ fn an_input_with_slashes_spans_segments_but_cannot_leave_the_path() {
 fn authentication_names_its_credentials_and_its_feature_level() {
     let oauth = |more: &str| format!("auth: {{ oauth2: {{ token_url: u, {more} }} }}");
     for (text, credentials, has_options) in [
-        (
-            "auth: { basic: { username: api } }".to_owned(),
-            "password",
-            false,
-        ),
-        (
-            "auth: { basic: { password: '' } }".to_owned(),
-            "username",
-            true,
-        ),
+        ("auth: { basic: { username: api } }".to_owned(), "password", false),
+        ("auth: { basic: { password: '' } }".to_owned(), "username", true),
         ("auth: { basic: {} }".to_owned(), "username password", true),
         (oauth("client_id: a"), "client_secret refresh_token", false),
-        (
-            oauth("client_id: a, params: {}"),
-            "client_secret refresh_token",
-            true,
-        ),
+        (oauth("client_id: a, params: {}"), "client_secret refresh_token", true),
         (oauth("grant: jwt_bearer"), "private_key", true),
         ("busy: status == 477".to_owned(), "", true),
-        (
-            "operations: { a: { retry_after: '2' } }".to_owned(),
-            "",
-            true,
-        ),
-        (
-            "operations: { a: { inputs: { b: { slashes: false } } } }".to_owned(),
-            "",
-            true,
-        ),
+        ("operations: { a: { retry_after: '2' } }".to_owned(), "", true),
+        ("operations: { a: { inputs: { b: { slashes: false } } } }".to_owned(), "", true),
         (CRM.to_owned(), "", false),
     ] {
         let definition = Definition::parse(&text).unwrap();
@@ -167,24 +139,12 @@ fn authentication_names_its_credentials_and_its_feature_level() {
         assert_eq!(definition.has_options(), has_options, "{text}");
     }
     for (text, problem) in [
-        (
-            "operations: { a: { inputs: { b: { slashes: true } } } }".to_owned(),
-            "has no effect",
-        ),
-        (
-            "auth: { basic: { username: a, password: b } }".to_owned(),
-            "as a credential",
-        ),
+        ("operations: { a: { inputs: { b: { slashes: true } } } }".to_owned(), "has no effect"),
+        ("auth: { basic: { username: a, password: b } }".to_owned(), "as a credential"),
         (oauth("grant: client_credentials"), "`client_id`"),
         (oauth("client_id: a, audience: b"), "under `params`"),
-        (
-            oauth("client_id: a, params: { client_secret: b }"),
-            "cannot be set",
-        ),
-        (
-            oauth("grant: jwt_bearer, client_auth: basic"),
-            "does not apply",
-        ),
+        (oauth("client_id: a, params: { client_secret: b }"), "cannot be set"),
+        (oauth("grant: jwt_bearer, client_auth: basic"), "does not apply"),
     ] {
         let error = Definition::parse(&text).unwrap_err();
         assert!(error.contains(problem), "{text}: {error}");
@@ -203,10 +163,7 @@ fn rules_decide_what_a_response_means() {
     };
     let update = update("7", "");
     let success = r#"{"code":"SUCCESS","details":5,"message":"m"}"#;
-    assert_eq!(
-        judge(&update, 200, success),
-        Verdict::Done(Ok(Value::Int(5)))
-    );
+    assert_eq!(judge(&update, 200, success), Verdict::Done(Ok(Value::Int(5))));
     let missing = judge(&update, 200, r#"{"code":"SUCCESS"}"#);
     assert!(matches!(missing, Verdict::Done(Err(_))), "{missing:?}");
     for (status, body, retried) in [
@@ -219,16 +176,8 @@ fn rules_decide_what_a_response_means() {
         (401, success, true),
         (429, success, true),
     ] {
-        let expected = if retried {
-            Verdict::Retry
-        } else {
-            Verdict::Failed
-        };
-        assert_eq!(
-            judge(&update, status, body),
-            expected("m".into()),
-            "{status} {body}"
-        );
+        let expected = if retried { Verdict::Retry } else { Verdict::Failed };
+        assert_eq!(judge(&update, status, body), expected("m".into()), "{status} {body}");
     }
     let charge = action(ActionKind::Webhook, r#"{"operation":"charge","fields":{}}"#);
     assert_eq!(judge(&charge, 409, "1"), Verdict::Done(Ok(Value::Int(1))));
@@ -240,51 +189,24 @@ fn records_are_identified_with_or_without_a_definition() {
     assert_eq!(record_of(Some(&crm()), &update("7", "")), expected);
     assert_eq!(record_of(None, &update("7", "")), expected);
     for kind in [ActionKind::Create, ActionKind::Webhook] {
-        assert_eq!(
-            record_of(None, &action(kind, r#"{"record":"Notes"}"#)),
-            None
-        );
+        assert_eq!(record_of(None, &action(kind, r#"{"record":"Notes"}"#)), None);
     }
 }
 
 #[test]
 fn invalid_definitions_name_the_line_and_the_cause() {
     for (text, expected) in [
-        (
-            "operation: {}",
-            "line 1: unknown key `operation`; did you mean `operations`?",
-        ),
-        (
-            "headers:\n  Host: other",
-            "line 2: the header `Host` cannot be set",
-        ),
+        ("operation: {}", "line 1: unknown key `operation`; did you mean `operations`?"),
+        ("headers:\n  Host: other", "line 2: the header `Host` cannot be set"),
         ("headers: { Authorization: abc }", "under `auth`"),
-        (
-            "auth: { oauth2: { client_id: 1 } }",
-            "missing field `token_url`",
-        ),
+        ("auth: { oauth2: { client_id: 1 } }", "missing field `token_url`"),
         ("auth: {}", "exactly one"),
         ("done: boddy.ok", "did you mean `body`?"),
-        (
-            "operations: { a: { path: '@other' } }",
-            "must start with `/`",
-        ),
-        (
-            "operations: { a: { path: /x/../y } }",
-            "must start with `/`",
-        ),
-        (
-            "operations: { a: { path: '/{{ id }}' } }",
-            "`id` is not defined",
-        ),
-        (
-            "operations: { a: { method: GET, json: {} } }",
-            "has no body",
-        ),
-        (
-            "operations: { a: { recipient: to } }",
-            "required text input",
-        ),
+        ("operations: { a: { path: '@other' } }", "must start with `/`"),
+        ("operations: { a: { path: /x/../y } }", "must start with `/`"),
+        ("operations: { a: { path: '/{{ id }}' } }", "`id` is not defined"),
+        ("operations: { a: { method: GET, json: {} } }", "has no body"),
+        ("operations: { a: { recipient: to } }", "required text input"),
         ("operations: { a: { inputs: { status: x } } }", "reserved"),
     ] {
         let why = Definition::parse(text).unwrap_err();
@@ -307,48 +229,18 @@ fn publishing_checks_operations_and_inputs() {
         let messages: Vec<String> = problems.into_iter().map(|p| p.message).collect();
         messages.join("\n")
     };
-    assert_eq!(
-        compile("update: { to: crm, record: a, id: 1, fields: { b: c } }"),
-        ""
-    );
-    assert_eq!(
-        compile("webhook: { to: crm, operation: sms, body: { to: x } }"),
-        ""
-    );
+    assert_eq!(compile("update: { to: crm, record: a, id: 1, fields: { b: c } }"), "");
+    assert_eq!(compile("webhook: { to: crm, operation: sms, body: { to: x } }"), "");
     for (action, expected) in [
         ("tag: { to: crm }", "no operation `tag`"),
-        (
-            "webhook: { to: crm, operation: smss }",
-            "did you mean `sms`?",
-        ),
-        (
-            "webhook: { to: crm, operation: sms }",
-            "needs the input `to`",
-        ),
-        (
-            "webhook: { to: crm, operation: sms, body: { to: x, cc: y } }",
-            "no input `cc`",
-        ),
-        (
-            "webhook: { to: crm, operation: '{{ customer.op }}' }",
-            "fixed name",
-        ),
-        (
-            "webhook: { to: crm, body: { operation: '{{ customer.op }}' } }",
-            "fixed name",
-        ),
-        (
-            "webhook: { to: plain, operation: sms }",
-            "has no operations",
-        ),
-        (
-            "create: { to: crm, operation: sms }",
-            "needs a `webhook` action",
-        ),
-        (
-            "update: { to: crm, record: a, id: 1, fields: '{{ customer.x }}' }",
-            "must be a map",
-        ),
+        ("webhook: { to: crm, operation: smss }", "did you mean `sms`?"),
+        ("webhook: { to: crm, operation: sms }", "needs the input `to`"),
+        ("webhook: { to: crm, operation: sms, body: { to: x, cc: y } }", "no input `cc`"),
+        ("webhook: { to: crm, operation: '{{ customer.op }}' }", "fixed name"),
+        ("webhook: { to: crm, body: { operation: '{{ customer.op }}' } }", "fixed name"),
+        ("webhook: { to: plain, operation: sms }", "has no operations"),
+        ("create: { to: crm, operation: sms }", "needs a `webhook` action"),
+        ("update: { to: crm, record: a, id: 1, fields: '{{ customer.x }}' }", "must be a map"),
     ] {
         let problems = compile(action);
         assert!(problems.contains(expected), "{action}: {problems}");

@@ -56,9 +56,7 @@ fn with_spent<T>(change: impl FnOnce(&mut Spent) -> T) -> Option<T> {
     let Allowance::Limited(spent) = Allowance::current() else {
         return None;
     };
-    Some(change(
-        &mut spent.lock().unwrap_or_else(PoisonError::into_inner),
-    ))
+    Some(change(&mut spent.lock().unwrap_or_else(PoisonError::into_inner)))
 }
 
 /// Runs `parse` within the allowance for one definition. Nested calls share the outer call's
@@ -154,11 +152,8 @@ mod tests {
                 Journey::compile(&text, &Known::default()).is_ok()
             },
             &|step| {
-                Audience::parse(&format!(
-                    "audience: a\nwhen: {}",
-                    condition("customer.a", step)
-                ))
-                .is_ok()
+                Audience::parse(&format!("audience: a\nwhen: {}", condition("customer.a", step)))
+                    .is_ok()
             },
             &|step| Conditions::read([(0, "s", &*condition("signal.data.a", step))]).is_ok(),
             &|step| Sources::read([("v", &*condition("signal.data.a", step))]).is_ok(),

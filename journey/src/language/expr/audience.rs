@@ -118,16 +118,8 @@ pub(super) fn audience_name(call: &CallExpr) -> Result<String, String> {
 
 /// Compiles a call of `happened` in an audience's condition.
 pub(super) fn occurrence(call: Happened, options: &Options) -> Result<Measure, String> {
-    let condition = call
-        .condition
-        .map(|source| of_signal(happened::NAME, &source));
-    Ok(Measure::new(
-        MeasureKind::Happened,
-        call.kind,
-        call.within,
-        condition.transpose()?,
-        options,
-    ))
+    let condition = call.condition.map(|source| of_signal(happened::NAME, &source));
+    Ok(Measure::new(MeasureKind::Happened, call.kind, call.within, condition.transpose()?, options))
 }
 
 /// Compiles a call of `count` or `sum`.
@@ -246,10 +238,9 @@ fn negated_measures(node: &Node, is_negated: bool) -> Vec<&Measure> {
     match node {
         Node::Measure(_) if !is_negated => Vec::new(),
         Node::Not(operand) => negated_measures(operand, !is_negated),
-        Node::And(nodes) | Node::Or(nodes) => nodes
-            .iter()
-            .flat_map(|node| negated_measures(node, is_negated))
-            .collect(),
+        Node::And(nodes) | Node::Or(nodes) => {
+            nodes.iter().flat_map(|node| negated_measures(node, is_negated)).collect()
+        }
         Node::Binary(op, sides) => match (op, &sides[0], &sides[1]) {
             (Op::Greater | Op::GreaterOrEqual, more, Node::Literal(_))
             | (Op::Less | Op::LessOrEqual, Node::Literal(_), more) => {
@@ -261,14 +252,10 @@ fn negated_measures(node: &Node, is_negated: bool) -> Vec<&Measure> {
             }
             (Op::Equal | Op::NotEqual, other, Node::Literal(value))
             | (Op::Equal | Op::NotEqual, Node::Literal(value), other) => {
-                let is_some = matches!(
-                    value,
-                    Value::Bool(true) | Value::Int(1..) | Value::Double(1.0..)
-                );
-                let is_none = matches!(
-                    value,
-                    Value::Bool(false) | Value::Int(0) | Value::Double(0.0)
-                );
+                let is_some =
+                    matches!(value, Value::Bool(true) | Value::Int(1..) | Value::Double(1.0..));
+                let is_none =
+                    matches!(value, Value::Bool(false) | Value::Int(0) | Value::Double(0.0));
                 if is_some || is_none {
                     let holds_for_none = is_none == matches!(op, Op::Equal);
                     negated_measures(other, is_negated != holds_for_none)
@@ -317,10 +304,7 @@ fn literal_texts(node: &Node) -> Vec<&str> {
         Node::Literal(Value::List(items)) => items.as_slice(),
         Node::Literal(value) => std::slice::from_ref(value),
         other => {
-            return operands(other)
-                .into_iter()
-                .flat_map(literal_texts)
-                .collect();
+            return operands(other).into_iter().flat_map(literal_texts).collect();
         }
     };
     let texts = values.iter().filter_map(|value| match value {

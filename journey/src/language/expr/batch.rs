@@ -33,11 +33,7 @@ pub struct Exceeded(pub String);
 impl Batch {
     /// `cost` is the budget of all evaluations together. Each name in `constants` must have the same value in all of them.
     pub fn new(constants: &'static [&'static str], cost: u64) -> Batch {
-        Batch {
-            constants,
-            left: Cell::new(cost),
-            indexes: RefCell::default(),
-        }
+        Batch { constants, left: Cell::new(cost), indexes: RefCell::default() }
     }
 
     /// Like [`Expression::eval_with`], but always reports an exceeded limit, even if an operator such as `||` or a missing

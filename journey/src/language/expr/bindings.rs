@@ -32,10 +32,7 @@ pub enum DecodeError {
 
 /// A placeholder customer, for evaluating expressions outside a journey.
 pub(super) fn nobody() -> Customer {
-    Customer::new(Identifier {
-        name: String::new(),
-        value: String::new(),
-    })
+    Customer::new(Identifier { name: String::new(), value: String::new() })
 }
 
 pub(super) fn scope_of(customer: &Customer) -> Scope<'_> {
@@ -58,9 +55,7 @@ impl Expression {
     pub fn parse_with(source: &str, decoders: &'static [Decoder]) -> Result<Expression, Refused> {
         let read = || Expression::read_with(source, Lowering::with_decoders(decoders));
         crate::compile::on_large_stack(read).unwrap_or_else(|| {
-            Err(super::refused(
-                "could not be parsed because of a bug in Sojourn; please report it",
-            ))
+            Err(super::refused("could not be parsed because of a bug in Sojourn; please report it"))
         })
     }
 

@@ -25,15 +25,11 @@ impl<'a> Embedded<'a> {
         global: impl Fn(&Path) -> Option<Cow<'a, Value>>,
     ) -> Option<Cow<'a, Value>> {
         let below = |value, fields: &[String]| {
-            fields.iter().try_fold(value, |value, name| {
-                descend(value, |value| member(value, name))
-            })
+            fields.iter().try_fold(value, |value, name| descend(value, |value| member(value, name)))
         };
         let computed = || {
-            let at = path
-                .fields
-                .iter()
-                .position(|name| COMPUTED_MEMBERS.contains(&name.as_str()))?;
+            let at =
+                path.fields.iter().position(|name| COMPUTED_MEMBERS.contains(&name.as_str()))?;
             let (fields, rest) = path.fields.split_at(at);
             let segments = std::iter::once(&path.name).chain(fields);
             let parent = global(&Path {
@@ -137,10 +133,7 @@ impl Expression {
     ) -> Result<Value, Miss> {
         let mut run = |null_is_missing| {
             let mut eval = Eval::new(base, scope);
-            eval.embedded = Some(Embedded {
-                variables,
-                null_is_missing,
-            });
+            eval.embedded = Some(Embedded { variables, null_is_missing });
             let result = eval.eval(&self.node).map(Cow::into_owned);
             *budget = budget.saturating_sub(base.cost - eval.left);
             result

@@ -228,11 +228,7 @@ impl<'a> Eval<'a> {
             },
             Node::Local => {
                 // `Node::Local` occurs only inside a macro, which pushes its loop variable before it evaluates its body.
-                let value = self
-                    .locals
-                    .last()
-                    .cloned()
-                    .unwrap_or(Cow::Owned(Value::Null));
+                let value = self.locals.last().cloned().unwrap_or(Cow::Owned(Value::Null));
                 if let Cow::Owned(made) = &value {
                     self.charge(size(made))?;
                 }
@@ -261,11 +257,7 @@ impl<'a> Eval<'a> {
             Node::Or(operands) => self.logic(operands, true),
             Node::If(parts) => {
                 let [condition, yes, no] = parts.as_ref();
-                if self.condition(condition, "?")? {
-                    self.eval(yes)
-                } else {
-                    self.eval(no)
-                }
+                if self.condition(condition, "?")? { self.eval(yes) } else { self.eval(no) }
             }
             Node::Binary(op, sides) => self.operation(*op, sides),
             Node::List(elements) => Ok(Cow::Owned(Value::List(self.values(elements)?))),
@@ -278,10 +270,9 @@ impl<'a> Eval<'a> {
                         self.charge(1 + text.len() / 8)?;
                         Ok(truth(regex.is_match(text)))
                     }
-                    other => Err(Miss::Error(format!(
-                        "`matches` needs a text, found {}",
-                        other.kind()
-                    ))),
+                    other => {
+                        Err(Miss::Error(format!("`matches` needs a text, found {}", other.kind())))
+                    }
                 }
             }
             Node::Macro(call) => self.walk(call),
@@ -296,11 +287,7 @@ impl<'a> Eval<'a> {
             }
             Node::Happened(call) => {
                 let Scope { customer, now, .. } = self.scope;
-                Ok(truth(customer.activity.happened(
-                    &call.kind,
-                    call.within,
-                    now,
-                )))
+                Ok(truth(customer.activity.happened(&call.kind, call.within, now)))
             }
         }
     }
@@ -315,10 +302,9 @@ impl<'a> Eval<'a> {
         }
         match value.as_ref() {
             Value::Bool(b) => Ok(*b),
-            other => Err(Miss::Error(format!(
-                "`{by}` needs true or false, found {}",
-                other.kind()
-            ))),
+            other => {
+                Err(Miss::Error(format!("`{by}` needs true or false, found {}", other.kind())))
+            }
         }
     }
 
@@ -502,12 +488,7 @@ pub(super) fn size(value: &Value) -> usize {
         Value::String(s) => 1 + s.len() / 64,
         Value::Bytes(b) => 1 + b.len() / 64,
         Value::List(list) => 1 + list.iter().map(size).sum::<usize>(),
-        Value::Map(map) => {
-            1 + map
-                .iter()
-                .map(|(k, v)| 1 + k.len() / 64 + size(v))
-                .sum::<usize>()
-        }
+        Value::Map(map) => 1 + map.iter().map(|(k, v)| 1 + k.len() / 64 + size(v)).sum::<usize>(),
         _ => 1,
     }
 }
@@ -519,10 +500,7 @@ fn select<'a>(operand: Cow<'a, Value>, field: &str) -> Out<'a> {
         Cow::Owned(Value::Map(mut map)) => map.remove(field).map(Cow::Owned).ok_or_else(missing),
         other => match other.as_ref() {
             Value::Null => Err(missing()),
-            other => Err(Miss::Error(format!(
-                "`.{field}` needs a map, found {}",
-                other.kind()
-            ))),
+            other => Err(Miss::Error(format!("`.{field}` needs a map, found {}", other.kind()))),
         },
     }
 }

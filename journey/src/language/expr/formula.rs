@@ -121,9 +121,7 @@ mod tests {
             let formula = Formula::parse(source).expect(source);
             assert_eq!(formula.evaluate(&values), expected, "{source}");
         }
-        for source in [
-            "", "a +", "a % 2", "a // 2", "a > 1", "a.b", "int(a)", "'1'",
-        ] {
+        for source in ["", "a +", "a % 2", "a // 2", "a > 1", "a.b", "int(a)", "'1'"] {
             assert!(Formula::parse(source).is_err(), "{source}");
         }
     }

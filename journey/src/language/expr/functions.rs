@@ -79,19 +79,11 @@ const FUNCTIONS: &[(&str, Function, usize, usize)] = &[
     ("getHours", Function::Part(TimePart::Hours), 1, 2),
     ("getMinutes", Function::Part(TimePart::Minutes), 1, 2),
     ("getSeconds", Function::Part(TimePart::Seconds), 1, 2),
-    (
-        "getMilliseconds",
-        Function::Part(TimePart::Milliseconds),
-        1,
-        2,
-    ),
+    ("getMilliseconds", Function::Part(TimePart::Milliseconds), 1, 2),
 ];
 
 pub(super) fn find(name: &str) -> Option<(Function, usize, usize)> {
-    FUNCTIONS
-        .iter()
-        .find(|f| f.0 == name)
-        .map(|f| (f.1, f.2, f.3))
+    FUNCTIONS.iter().find(|f| f.0 == name).map(|f| (f.1, f.2, f.3))
 }
 
 /// Suggests a function for a misspelt name.
@@ -123,14 +115,8 @@ pub(super) fn call(
     }
     let refuse = || {
         let found: Vec<&str> = args.iter().map(|a| a.kind()).collect();
-        let name = FUNCTIONS
-            .iter()
-            .find(|f| f.1 == function)
-            .map_or("?", |f| f.0);
-        Miss::Error(format!(
-            "`{name}` cannot be applied to {}",
-            found.join(" and ")
-        ))
+        let name = FUNCTIONS.iter().find(|f| f.1 == function).map_or("?", |f| f.0);
+        Miss::Error(format!("`{name}` cannot be applied to {}", found.join(" and ")))
     };
     let made = match (function, args.as_slice()) {
         (Function::Size, [Value::String(s)]) => whole(s.chars().count()),
@@ -161,9 +147,7 @@ pub(super) fn call(
         (Function::ToText, [Value::Bytes(bytes)]) => match std::str::from_utf8(bytes) {
             Ok(text) => Value::String(text.to_owned()),
             Err(_) => {
-                return Err(Miss::Error(
-                    "`string` needs bytes that are valid UTF-8".to_owned(),
-                ));
+                return Err(Miss::Error("`string` needs bytes that are valid UTF-8".to_owned()));
             }
         },
         (Function::ToText, [value]) => Value::String(value.to_text()),
@@ -171,11 +155,7 @@ pub(super) fn call(
         (Function::ToTime, [value, Value::String(zone)])
             if eval.rules == Rules::Current || matches!(value, Value::String(_)) =>
         {
-            time(
-                eval.rules,
-                value,
-                &reading::zone_or_offset(zone).map_err(Miss::Error)?,
-            )?
+            time(eval.rules, value, &reading::zone_or_offset(zone).map_err(Miss::Error)?)?
         }
         (Function::ToDuration, [value]) => match value {
             Value::Duration(d) => Value::Duration(*d),
@@ -201,11 +181,9 @@ pub(super) fn call(
             None => Value::Int(-1),
         },
         (Function::Part(part), [Value::Timestamp(t)]) => time_part(*t, part, eval.home.clone())?,
-        (Function::Part(part), [Value::Timestamp(t), Value::String(zone)]) => time_part(
-            *t,
-            part,
-            reading::zone_or_offset(zone).map_err(Miss::Error)?,
-        )?,
+        (Function::Part(part), [Value::Timestamp(t), Value::String(zone)]) => {
+            time_part(*t, part, reading::zone_or_offset(zone).map_err(Miss::Error)?)?
+        }
         (Function::Part(part), [Value::Duration(d)]) => {
             duration_part(*d, part).ok_or_else(refuse)?
         }
@@ -244,10 +222,9 @@ fn whole(n: usize) -> Value {
 
 fn unreadable(value: &Value, wanted: &str) -> Miss {
     Miss::Error(match value {
-        Value::String(s) => format!(
-            "the text `{}` cannot be read as {wanted}",
-            crate::problem::short(s)
-        ),
+        Value::String(s) => {
+            format!("the text `{}` cannot be read as {wanted}", crate::problem::short(s))
+        }
         other => format!("{} cannot be converted to {wanted}", other.kind()),
     })
 }
@@ -286,20 +263,14 @@ fn to_double(value: &Value) -> Option<Value> {
 
 fn replace(eval: &mut Eval<'_>, text: &str, from: &str, to: &str) -> Result<Value, Miss> {
     // An empty `from` matches before, between and after all characters.
-    let times = if from.is_empty() {
-        text.chars().count() + 1
-    } else {
-        text.matches(from).count()
-    };
+    let times = if from.is_empty() { text.chars().count() + 1 } else { text.matches(from).count() };
     eval.charge_bytes(times.saturating_mul(to.len()))?;
     Ok(Value::String(text.replace(from, to)))
 }
 
 fn split(eval: &mut Eval<'_>, text: &str, by: &str) -> Result<Value, Miss> {
     // An empty separator yields the characters; `str::split` would add an empty part at each end.
-    let parts = text
-        .split(by)
-        .filter(|part| !by.is_empty() || !part.is_empty());
+    let parts = text.split(by).filter(|part| !by.is_empty() || !part.is_empty());
     eval.charge(parts.clone().count())?;
     let parts = parts.map(|part| Value::String(part.to_owned()));
     Ok(Value::List(parts.collect()))
@@ -324,12 +295,12 @@ fn substring(text: &str, from: i64, to: Option<i64>) -> Result<Value, Miss> {
     let length = text.chars().count();
     let end = to.map_or(Some(length), |to| usize::try_from(to).ok());
     match (usize::try_from(from).ok(), end) {
-        (Some(from), Some(end)) if from <= end && end <= length => Ok(Value::String(
-            text.chars().skip(from).take(end - from).collect(),
-        )),
-        _ => Err(Miss::Error(format!(
-            "`substring` is out of range for text of {length} characters"
-        ))),
+        (Some(from), Some(end)) if from <= end && end <= length => {
+            Ok(Value::String(text.chars().skip(from).take(end - from).collect()))
+        }
+        _ => {
+            Err(Miss::Error(format!("`substring` is out of range for text of {length} characters")))
+        }
     }
 }
 

@@ -20,10 +20,7 @@ pub(super) struct Journey {
 
 impl Journey {
     pub(super) fn of(base: &Base) -> Journey {
-        Journey {
-            outline: base.journey.clone(),
-            owner: OnceCell::new(),
-        }
+        Journey { outline: base.journey.clone(), owner: OnceCell::new() }
     }
 
     fn field(&self, name: &str, scope: &Scope<'_>) -> Option<String> {
@@ -60,20 +57,16 @@ pub(super) fn path<'a>(
             }
         }
         Root::Execution => execution(scope, journey, fields),
-        Root::Now => fields
-            .is_empty()
-            .then_some(Cow::Owned(Value::Timestamp(scope.now))),
+        Root::Now => fields.is_empty().then_some(Cow::Owned(Value::Timestamp(scope.now))),
         // An awaited action's status and result are each stored as one fact. The result may have nested fields.
         Root::Action if fields.get(1).is_some_and(|field| field == "result") => {
             let facts = &scope.execution?.facts;
             let given = facts.get(&format!("action.{}.result", fields.first()?))?;
             below(&given.value, fields.get(2..)?).map(Cow::Borrowed)
         }
-        Root::Action | Root::Fact => scope
-            .execution?
-            .facts
-            .get(&path.text)
-            .map(|f| Cow::Borrowed(&f.value)),
+        Root::Action | Root::Fact => {
+            scope.execution?.facts.get(&path.text).map(|f| Cow::Borrowed(&f.value))
+        }
     }
 }
 
@@ -82,13 +75,7 @@ pub(super) fn signal_attribute<'a>(scope: &Scope<'a>, path: &Path) -> Option<Cow
     let (Root::Signal, Some((first, fields))) = (&path.root, path.fields.split_first()) else {
         return None;
     };
-    let all = Value::Map(
-        scope
-            .signal
-            .filter(|_| first == "attributes")?
-            .attributes
-            .clone(),
-    );
+    let all = Value::Map(scope.signal.filter(|_| first == "attributes")?.attributes.clone());
     below(&all, fields).cloned().map(Cow::Owned)
 }
 
@@ -174,10 +161,7 @@ fn execution<'a>(
         [] => {
             let names = ["stage", "visits", "entered_at", "started_at"];
             Some(Cow::Owned(Value::Map(
-                names
-                    .iter()
-                    .filter_map(|n| Some(((*n).to_owned(), field(n)?)))
-                    .collect(),
+                names.iter().filter_map(|n| Some(((*n).to_owned(), field(n)?))).collect(),
             )))
         }
         [name] => field(name).map(Cow::Owned),

@@ -45,28 +45,16 @@ type Lowered = Result<Node, String>;
 
 impl Lowering {
     pub(super) fn new() -> Lowering {
-        Lowering {
-            found: Found::default(),
-            nodes: 0,
-            local: None,
-            audience: None,
-            decoders: &[],
-        }
+        Lowering { found: Found::default(), nodes: 0, local: None, audience: None, decoders: &[] }
     }
 
     pub(super) fn with_decoders(decoders: &'static [Decoder]) -> Lowering {
-        Lowering {
-            decoders,
-            ..Lowering::new()
-        }
+        Lowering { decoders, ..Lowering::new() }
     }
 
     /// Lowers an audience's condition, which may use `count` and `sum` but not `in_audience`.
     pub(super) fn for_audience(options: &Options) -> Lowering {
-        Lowering {
-            audience: Some(options.clone()),
-            ..Lowering::new()
-        }
+        Lowering { audience: Some(options.clone()), ..Lowering::new() }
     }
 
     fn measure(&mut self, measure: Measure) -> Node {
@@ -181,12 +169,7 @@ impl Lowering {
         }
         let fields = segments.split_off(1);
         let name = segments.remove(0);
-        Node::Path(Path {
-            root,
-            name,
-            fields,
-            text,
-        })
+        Node::Path(Path { root, name, fields, text })
     }
 
     fn call(&mut self, call: &CallExpr, depth: usize) -> Lowered {
@@ -248,12 +231,7 @@ impl Lowering {
         let filter = filter.map(|f| self.lower(f, depth + 1)).transpose();
         let body = self.lower(body, depth + 1);
         self.local = None;
-        Ok(Node::Macro(Box::new(Macro {
-            kind,
-            range,
-            filter: filter?,
-            body: body?,
-        })))
+        Ok(Node::Macro(Box::new(Macro { kind, range, filter: filter?, body: body? })))
     }
 
     fn function(&mut self, call: &CallExpr, depth: usize) -> Lowered {
@@ -313,11 +291,8 @@ impl Lowering {
             return Err(format!("there is no function `{name}`{near}"));
         };
         if args.len() < least || args.len() > most {
-            let wanted = if least == most {
-                format!("{least}")
-            } else {
-                format!("{least} to {most}")
-            };
+            let wanted =
+                if least == most { format!("{least}") } else { format!("{least} to {most}") };
             return Err(format!(
                 "`{name}` takes {wanted} arguments (the value before the dot is the first), found {}",
                 args.len()

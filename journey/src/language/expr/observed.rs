@@ -48,10 +48,7 @@ pub(super) fn observe(node: &Node, holds: bool, base: &Base, scope: &Scope<'_>) 
         _ => {
             let mut values = Vec::new();
             observer.list(node, &mut values);
-            Observed {
-                detail: values.join(", "),
-                ..Observed::default()
-            }
+            Observed { detail: values.join(", "), ..Observed::default() }
         }
     }
 }
@@ -72,18 +69,12 @@ fn comparison(node: &Node) -> Option<(&Node, &'static str, &Node)> {
         Op::Add | Op::Subtract | Op::Multiply | Op::Divide | Op::Modulo => return None,
     };
     let [left, right] = sides.as_ref();
-    Some(if is_constant(left) {
-        (right, backward, left)
-    } else {
-        (left, forward, right)
-    })
+    Some(if is_constant(left) { (right, backward, left) } else { (left, forward, right) })
 }
 
 fn is_constant(node: &Node) -> bool {
-    !matches!(
-        node,
-        Node::Path(_) | Node::Happened(_) | Node::Measure(_) | Node::InAudience(_)
-    ) && operands(node).into_iter().all(is_constant)
+    !matches!(node, Node::Path(_) | Node::Happened(_) | Node::Measure(_) | Node::InAudience(_))
+        && operands(node).into_iter().all(is_constant)
 }
 
 struct Observer<'a> {
@@ -101,10 +92,7 @@ impl Observer<'_> {
         let Scope { customer, now, .. } = *self.scope;
         let has_failed =
             matches!(subject, Node::Measure(m) if m.has_failed(&customer.audiences, now));
-        let (actual, other) = (
-            self.value(subject).filter(|_| !has_failed),
-            self.value(other),
-        );
+        let (actual, other) = (self.value(subject).filter(|_| !has_failed), self.value(other));
         // Quote a string that is compared with another type. Otherwise `"5" == 5` would be
         // explained as "is 5, expected 5".
         let is_text = |value: &Option<Value>| matches!(value, Some(Value::String(_)));

@@ -24,11 +24,7 @@ pub(super) fn order(left: &Value, right: &Value) -> Result<Ordering, Miss> {
         (Value::Timestamp(a), Value::Timestamp(b)) => a.cmp(b),
         (Value::Duration(a), Value::Duration(b)) => a.cmp(b),
         (a, b) => {
-            return Err(error(format!(
-                "{} cannot be compared with {}",
-                a.kind(),
-                b.kind()
-            )));
+            return Err(error(format!("{} cannot be compared with {}", a.kind(), b.kind())));
         }
     })
 }
@@ -50,20 +46,16 @@ fn whole_and_other(a: i64, b: f64) -> Ordering {
 
 pub(super) fn negate(value: &Value) -> Result<Value, Miss> {
     match value {
-        Value::Int(i) => i
-            .checked_neg()
-            .map(Value::Int)
-            .ok_or_else(|| error("a whole number became too large")),
+        Value::Int(i) => {
+            i.checked_neg().map(Value::Int).ok_or_else(|| error("a whole number became too large"))
+        }
         Value::Double(d) => Ok(Value::Double(-d)),
         Value::Duration(d) => {
             d.0.checked_neg()
                 .map(|d| Value::Duration(Span(d)))
                 .ok_or_else(|| error("a duration became too long"))
         }
-        other => Err(error(format!(
-            "`-` needs a number or a duration, found {}",
-            other.kind()
-        ))),
+        other => Err(error(format!("`-` needs a number or a duration, found {}", other.kind()))),
     }
 }
 
@@ -92,29 +84,19 @@ fn times(op: Op, left: &Value, right: &Value) -> Result<Value, Miss> {
     match (op, left, right) {
         (Op::Add, Value::Timestamp(t), Value::Duration(d))
         | (Op::Add, Value::Duration(d), Value::Timestamp(t)) => {
-            t.0.checked_add(d.0)
-                .map(|t| Value::Timestamp(Time(t)))
-                .ok_or_else(long)
+            t.0.checked_add(d.0).map(|t| Value::Timestamp(Time(t))).ok_or_else(long)
         }
         (Op::Subtract, Value::Timestamp(t), Value::Duration(d)) => {
-            t.0.checked_sub(d.0)
-                .map(|t| Value::Timestamp(Time(t)))
-                .ok_or_else(long)
+            t.0.checked_sub(d.0).map(|t| Value::Timestamp(Time(t))).ok_or_else(long)
         }
         (Op::Subtract, Value::Timestamp(a), Value::Timestamp(b)) => {
-            a.0.checked_sub(b.0)
-                .map(|d| Value::Duration(Span(d)))
-                .ok_or_else(long)
+            a.0.checked_sub(b.0).map(|d| Value::Duration(Span(d))).ok_or_else(long)
         }
         (Op::Add, Value::Duration(a), Value::Duration(b)) => {
-            a.0.checked_add(b.0)
-                .map(|d| Value::Duration(Span(d)))
-                .ok_or_else(long)
+            a.0.checked_add(b.0).map(|d| Value::Duration(Span(d))).ok_or_else(long)
         }
         (Op::Subtract, Value::Duration(a), Value::Duration(b)) => {
-            a.0.checked_sub(b.0)
-                .map(|d| Value::Duration(Span(d)))
-                .ok_or_else(long)
+            a.0.checked_sub(b.0).map(|d| Value::Duration(Span(d))).ok_or_else(long)
         }
         _ => Err(error(format!(
             "`{}` cannot be applied to {} and {}",
@@ -154,8 +136,7 @@ fn whole(op: Op, a: i64, b: i64) -> Result<Value, Miss> {
         Op::Modulo => a.checked_rem(b),
         _ => None,
     };
-    made.map(Value::Int)
-        .ok_or_else(|| error("a whole number became too large"))
+    made.map(Value::Int).ok_or_else(|| error("a whole number became too large"))
 }
 
 fn double(op: Op, a: f64, b: f64) -> Result<Value, Miss> {

@@ -36,10 +36,7 @@ impl Pattern {
             _ => build(&translated, MAX_NESTING + ADDED_NESTING)?
                 .map_err(|error| explain(pattern, &error))?,
         };
-        Ok(Pattern {
-            regex,
-            needs_translation,
-        })
+        Ok(Pattern { regex, needs_translation })
     }
 
     pub fn is_match(&self, text: &str) -> bool {
@@ -65,9 +62,7 @@ fn explain(pattern: &str, error: &BuildError) -> String {
 /// Compiles a regex and charges it to the definition's allowance, even if compilation fails. The outer error means that the
 /// allowance has run out.
 fn build(pattern: &str, nesting: u32) -> Result<Result<Regex, BuildError>, String> {
-    let limits = Regex::config()
-        .nfa_size_limit(Some(MAX_BYTES))
-        .hybrid_cache_capacity(MAX_BYTES);
+    let limits = Regex::config().nfa_size_limit(Some(MAX_BYTES)).hybrid_cache_capacity(MAX_BYTES);
     let built = Regex::builder()
         .configure(limits)
         .syntax(syntax::Config::new().nest_limit(nesting))

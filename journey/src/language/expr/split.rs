@@ -31,11 +31,8 @@ fn once(source: &str) -> (Joined, Vec<&str>) {
     if has(b"?") {
         return (Joined::All, vec![source]);
     }
-    let (joined, by): (Joined, &[u8]) = if has(b"||") {
-        (Joined::Any, b"||")
-    } else {
-        (Joined::All, b"&&")
-    };
+    let (joined, by): (Joined, &[u8]) =
+        if has(b"||") { (Joined::Any, b"||") } else { (Joined::All, b"&&") };
     let mut parts = Vec::new();
     let mut from = 0;
     for mark in marks.iter().filter(|m| m.depth == 0 && m.text == by) {
@@ -72,31 +69,15 @@ fn marks(source: &str) -> Vec<Mark> {
             b'(' | b'[' | b'{' => depth += 1,
             b')' | b']' | b'}' => {
                 depth = depth.saturating_sub(1);
-                marks.push(Mark {
-                    at: i,
-                    depth,
-                    text: b")",
-                });
+                marks.push(Mark { at: i, depth, text: b")" });
             }
-            b'?' => marks.push(Mark {
-                at: i,
-                depth,
-                text: b"?",
-            }),
+            b'?' => marks.push(Mark { at: i, depth, text: b"?" }),
             b'&' if bytes.get(i + 1) == Some(&b'&') => {
-                marks.push(Mark {
-                    at: i,
-                    depth,
-                    text: b"&&",
-                });
+                marks.push(Mark { at: i, depth, text: b"&&" });
                 i += 1;
             }
             b'|' if bytes.get(i + 1) == Some(&b'|') => {
-                marks.push(Mark {
-                    at: i,
-                    depth,
-                    text: b"||",
-                });
+                marks.push(Mark { at: i, depth, text: b"||" });
                 i += 1;
             }
             _ => {}
@@ -135,9 +116,7 @@ pub(super) fn after_text(bytes: &[u8], start: usize) -> usize {
 fn unwrapped(source: &str) -> &str {
     let mut source = source;
     while source.starts_with('(') {
-        let closing = marks(source)
-            .into_iter()
-            .find(|m| m.depth == 0 && m.text == b")");
+        let closing = marks(source).into_iter().find(|m| m.depth == 0 && m.text == b")");
         match closing {
             Some(mark) if mark.at + 1 == source.len() => source = source[1..mark.at].trim(),
             _ => break,
@@ -161,24 +140,12 @@ mod tests {
             ("(a) && (b)", Joined::All, &["(a)", "(b)"]),
             ("(a && b) && (c || d)", Joined::All, &["a", "b", "(c || d)"]),
             ("(a || b) && c", Joined::All, &["(a || b)", "c"]),
-            (
-                "a == \"x && y\" && b",
-                Joined::All,
-                &["a == \"x && y\"", "b"],
-            ),
+            ("a == \"x && y\" && b", Joined::All, &["a == \"x && y\"", "b"]),
             ("a == 'x\\'&&' && b", Joined::All, &["a == 'x\\'&&'", "b"]),
             ("a == r'\\' && b", Joined::All, &["a == r'\\'", "b"]),
-            (
-                "a == '''x ' && y''' && b",
-                Joined::All,
-                &["a == '''x ' && y'''", "b"],
-            ),
+            ("a == '''x ' && y''' && b", Joined::All, &["a == '''x ' && y'''", "b"]),
             ("a ? b && c : d", Joined::All, &["a ? b && c : d"]),
-            (
-                "l.any(x, x && y) && z",
-                Joined::All,
-                &["l.any(x, x && y)", "z"],
-            ),
+            ("l.any(x, x && y) && z", Joined::All, &["l.any(x, x && y)", "z"]),
             ("a // && b\n && c", Joined::All, &["a // && b", "c"]),
         ];
         for (source, joined, expected) in cases {

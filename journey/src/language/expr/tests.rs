@@ -20,17 +20,11 @@ fn object(text: &str) -> BTreeMap<String, Value> {
 }
 
 fn identifier(name: &str, value: &str) -> Identifier {
-    Identifier {
-        name: name.to_owned(),
-        value: value.to_owned(),
-    }
+    Identifier { name: name.to_owned(), value: value.to_owned() }
 }
 
 fn customer() -> Customer {
-    let attribute = |text: &str| Attribute {
-        value: json(text),
-        occurred: Time(0),
-    };
+    let attribute = |text: &str| Attribute { value: json(text), occurred: Time(0) };
     Customer {
         key: identifier("email", "a@b.nl"),
         identifiers: vec![
@@ -40,10 +34,7 @@ fn customer() -> Customer {
         ],
         attributes: BTreeMap::from([
             ("country".to_owned(), attribute("\"NL\"")),
-            (
-                "address".to_owned(),
-                attribute("{\"city\":\"Utrecht\",\"line two\":null}"),
-            ),
+            ("address".to_owned(), attribute("{\"city\":\"Utrecht\",\"line two\":null}")),
             ("id".to_owned(), attribute("\"not the key\"")),
         ]),
         runs: vec![],
@@ -76,15 +67,8 @@ fn signal() -> Signal {
 }
 
 fn execution() -> Execution {
-    let fact = |text: &str| Fact {
-        value: json(text),
-        occurred: Time(0),
-        position: 0,
-    };
-    let stamp = Stamp {
-        at: Time(1_000_000),
-        occurred: Time(1_000_000),
-    };
+    let fact = |text: &str| Fact { value: json(text), occurred: Time(0), position: 0 };
+    let stamp = Stamp { at: Time(1_000_000), occurred: Time(1_000_000) };
     Execution {
         origin: None,
         journey: "loan".to_owned(),
@@ -97,17 +81,10 @@ fn execution() -> Execution {
         outcome: None,
         started: Stamp::default(),
         ended: None,
-        visit: Visit {
-            number: 3,
-            stage: "live".to_owned(),
-            began: stamp,
-        },
+        visit: Visit { number: 3, stage: "live".to_owned(), began: stamp },
         facts: BTreeMap::from([
             ("Books.Invoice.Status".to_owned(), fact("\"Paid\"")),
-            (
-                "Books.Invoice[\"Due Date\"]".to_owned(),
-                fact("\"2026-01-01\""),
-            ),
+            ("Books.Invoice[\"Due Date\"]".to_owned(), fact("\"2026-01-01\"")),
             ("action.scoring.status".to_owned(), fact("\"done\"")),
         ]),
         vars: object(r#"{"amount":5000}"#),
@@ -193,29 +170,17 @@ fn names_resolve_to_values_in_scope() {
 #[test]
 fn missing_values_are_unknown_and_listed() {
     expect(&[
-        (
-            "Desk.Department.Status == \"Active\"",
-            "unknown: Desk.Department.Status",
-        ),
+        ("Desk.Department.Status == \"Active\"", "unknown: Desk.Department.Status"),
         ("Desk.A.x == Desk.B.y", "unknown: Desk.A.x, Desk.B.y"),
         ("Books.invoice.Status", "unknown: Books.invoice.Status"),
         ("signal.data.nothing", "unknown: signal.data.nothing"),
-        (
-            "signal.data.nothing.below",
-            "unknown: signal.data.nothing.below",
-        ),
+        ("signal.data.nothing.below", "unknown: signal.data.nothing.below"),
         ("signal.data.none.below", "unknown: signal.data.none.below"),
         ("signal.data.lines[9].n", "unknown: signal.data.lines[9]"),
         ("signal.data.lines[2].n", "unknown: signal.data.lines[2].n"),
-        (
-            "signal.data[\"due date\"]",
-            "unknown: signal.data[\"due date\"]",
-        ),
+        ("signal.data[\"due date\"]", "unknown: signal.data[\"due date\"]"),
         ("customer.shoe", "unknown: customer.shoe"),
-        (
-            "customer.address[\"line two\"].x",
-            "unknown: customer.address[\"line two\"].x",
-        ),
+        ("customer.address[\"line two\"].x", "unknown: customer.address[\"line two\"].x"),
         ("vars.other", "unknown: vars.other"),
         ("execution.nothing", "unknown: execution.nothing"),
         ("nothing", "unknown: nothing"),
@@ -242,10 +207,7 @@ fn logic_absorbs_unknown_and_errors_on_both_sides() {
         ("Desk.A.x && false", "false"),
         ("false && Desk.A.x", "false"),
         ("Desk.A.x && true", "unknown: Desk.A.x"),
-        (
-            "Desk.A.x && Desk.B.y && Desk.A.x",
-            "unknown: Desk.A.x, Desk.B.y",
-        ),
+        ("Desk.A.x && Desk.B.y && Desk.A.x", "unknown: Desk.A.x, Desk.B.y"),
         ("1 / 0 == 1 || true", "true"),
         ("true || 1 / 0 == 1", "true"),
         ("1 / 0 == 1 && false", "false"),
@@ -253,10 +215,7 @@ fn logic_absorbs_unknown_and_errors_on_both_sides() {
         ("1 / 0 == 1 || Desk.A.x", "unknown: Desk.A.x"),
         ("Desk.A.x || 1 / 0 == 1", "unknown: Desk.A.x"),
         ("1 || true", "true"),
-        (
-            "1 && true",
-            "error: `&&` needs true or false, found a whole number",
-        ),
+        ("1 && true", "error: `&&` needs true or false, found a whole number"),
         ("signal.data.lines.any(l, l.n == 2)", "true"),
         ("signal.data.lines.exists(l, l.n == 7)", "unknown: ….n"),
         ("signal.data.lines.any(l, l.m == 3)", "true"),
@@ -305,26 +264,14 @@ fn operators_and_functions() {
         ("[1, [2]] == [1.0, [2]]", "true"),
         ("{\"a\": 1} == {\"a\": 1.0}", "true"),
         ("\"a\" < \"b\"", "true"),
-        (
-            "1 < \"b\"",
-            "error: a whole number cannot be compared with a text",
-        ),
-        (
-            "9223372036854775807 + 1",
-            "error: a whole number became too large",
-        ),
-        (
-            "-9223372036854775808 / -1",
-            "error: a whole number became too large",
-        ),
+        ("1 < \"b\"", "error: a whole number cannot be compared with a text"),
+        ("9223372036854775807 + 1", "error: a whole number became too large"),
+        ("-9223372036854775808 / -1", "error: a whole number became too large"),
         ("1.0 / 0.0", "error: division by zero"),
         ("1e308 * 10.0", "error: a number became too large"),
         ("2 in [1, 2]", "true"),
         ("\"c\" in {\"d\": 1}", "false"),
-        (
-            "1 in 2",
-            "error: `in` needs a list or a map on its right, found a whole number",
-        ),
+        ("1 in 2", "error: `in` needs a list or a map on its right, found a whole number"),
         ("customer.country in [\"NL\", \"BE\"]", "true"),
         ("size(\"é€\")", "2"),
         (
@@ -337,36 +284,21 @@ fn operators_and_functions() {
         ("\"a,b\".split(\",\")", "[\"a\",\"b\"]"),
         ("[\"a\", \"b\"].join(\"-\")", "\"a-b\""),
         ("\"hello\".substring(1, 3)", "\"el\""),
-        (
-            "\"hello\".substring(9)",
-            "error: `substring` is out of range…",
-        ),
+        ("\"hello\".substring(9)", "error: `substring` is out of range…"),
         ("\"hello\".indexOf(\"l\")", "2"),
         ("int(\"12\") + int(1.9)", "13"),
-        (
-            "int(\"x\")",
-            "error: the text `x` cannot be read as a whole number",
-        ),
+        ("int(\"x\")", "error: the text `x` cannot be read as a whole number"),
         ("double(\"1.5\")", "1.5"),
         ("string(1.0) + string(true)", "\"1true\""),
         ("bool(\"true\")", "true"),
-        (
-            "timestamp(signal.data.when) + duration(\"1d\")",
-            "\"2026-03-02T09:00:00Z\"",
-        ),
-        (
-            "timestamp(signal.data.when).getHours(\"Europe/Amsterdam\")",
-            "10",
-        ),
+        ("timestamp(signal.data.when) + duration(\"1d\")", "\"2026-03-02T09:00:00Z\""),
+        ("timestamp(signal.data.when).getHours(\"Europe/Amsterdam\")", "10"),
         ("timestamp(signal.data.when).getDayOfWeek()", "0"),
         (
             "timestamp(signal.data.when).getHours(\"Mars/Base\")",
             "error: `Mars/Base` is not a known time zone…",
         ),
-        (
-            "timestamp(\"2026-01-07T18:30\") - duration(\"1h\")",
-            "\"2026-01-07T17:30:00Z\"",
-        ),
+        ("timestamp(\"2026-01-07T18:30\") - duration(\"1h\")", "\"2026-01-07T17:30:00Z\""),
         (
             "timestamp(\"2026-01-07T18:30\", \"Europe/Amsterdam\") - duration(\"1h\")",
             "\"2026-01-07T16:30:00Z\"",
@@ -376,10 +308,7 @@ fn operators_and_functions() {
             "error: `Mars/Base` is not a known time zone…",
         ),
         ("duration(\"90m\").getHours()", "1"),
-        (
-            "timestamp(\"x\")",
-            "error: the text `x` cannot be read as a time…",
-        ),
+        ("timestamp(\"x\")", "error: the text `x` cannot be read as a time…"),
         ("signal.data.amount.x", "unknown: signal.data.amount.x"),
         ("[1].x", "error: `.x` needs a map, found a list"),
         ("dyn(1)", "1"),
@@ -400,20 +329,11 @@ fn invalid_expressions_are_refused() {
         ("a ==", "refused: is not a valid expression: …"),
         ("a b", "refused: is not a valid expression: …"),
         ("\"open", "refused: is not a valid expression: …"),
-        (
-            "sise(x)",
-            "refused: there is no function `sise`; did you mean `size`?",
-        ),
+        ("sise(x)", "refused: there is no function `sise`; did you mean `size`?"),
         ("x.zzzzzz()", "refused: there is no function `zzzzzz`"),
         ("size(1, 2)", "refused: `size` takes 1 arguments…"),
-        (
-            "\"a\".matches(x)",
-            "refused: the pattern of `matches` must be written out…",
-        ),
-        (
-            "\"a\".matches(\"(\")",
-            "refused: `(` is not a valid regular expression…",
-        ),
+        ("\"a\".matches(x)", "refused: the pattern of `matches` must be written out…"),
+        ("\"a\".matches(\"(\")", "refused: `(` is not a valid regular expression…"),
         (
             "\"a\".matches(\"((a{1000}){1000}){1000}\")",
             "refused: the regular expression `((a{1000}){1000}){1000}` is too large…",
@@ -421,10 +341,7 @@ fn invalid_expressions_are_refused() {
         ("1u", "refused: `1u`: unsigned numbers are not supported…"),
         ("A{b: 1}", "refused: `A{…}` would create a message…"),
         ("a.?b", "refused: is not a valid expression: …"),
-        (
-            "[1].map(x, [2].map(y, x))",
-            "refused: has a macro within a macro…",
-        ),
+        ("[1].map(x, [2].map(y, x))", "refused: has a macro within a macro…"),
         ("[1].map(x.y, x)", "refused: the first argument of all…"),
         ("[1].map(x)", "refused: all, any, exists…"),
         (&long, "refused: has 4098 bytes…"),
@@ -465,22 +382,12 @@ fn a_condition_is_shown_in_its_parts() {
     assert_eq!(parts("a.b || 1 / 0 == 1").len(), 2);
     let any = Expression::parse("a.b || c.d").unwrap();
     assert!(any.any_part_is_enough());
-    assert!(
-        !Expression::parse("a.b && c.d")
-            .unwrap()
-            .any_part_is_enough()
-    );
+    assert!(!Expression::parse("a.b && c.d").unwrap().any_part_is_enough());
     // Each operand becomes one part, however the operands are grouped.
-    for source in [
-        "a && b && c && d && e",
-        "(a && b) && (c && (d && e))",
-        "a || b || (c || d) || e",
-    ] {
-        assert_eq!(
-            Expression::parse(source).unwrap().parts.len(),
-            5,
-            "{source}"
-        );
+    for source in
+        ["a && b && c && d && e", "(a && b) && (c && (d && e))", "a || b || (c || d) || e"]
+    {
+        assert_eq!(Expression::parse(source).unwrap().parts.len(), 5, "{source}");
     }
 }
 
@@ -491,40 +398,17 @@ fn mentions_lists_the_facts_that_are_read() {
          && vars.amount > 1 && [1].any(x, x.y == Z.z) && lonely == 1",
     )
     .unwrap();
-    let mentions: Vec<String> = expression
-        .mentions()
-        .iter()
-        .map(ToString::to_string)
-        .collect();
+    let mentions: Vec<String> = expression.mentions().iter().map(ToString::to_string).collect();
     assert_eq!(
         mentions,
-        [
-            "A.B.lines",
-            "A.B.name",
-            "Books.Invoice.Status",
-            "Desk.T[\"Due Date\"]",
-            "Z.z"
-        ]
+        ["A.B.lines", "A.B.name", "Books.Invoice.Status", "Desk.T[\"Due Date\"]", "Z.z"]
     );
     assert!(expression.uses("vars") && !expression.uses("now"));
-    assert_eq!(
-        expression.names_alone().iter().collect::<Vec<_>>(),
-        ["lonely"]
-    );
+    assert_eq!(expression.names_alone().iter().collect::<Vec<_>>(), ["lonely"]);
     for path in expression.mentions() {
         assert_eq!(path.to_string().parse::<FactPath>().as_ref(), Ok(path));
     }
-    for text in [
-        "",
-        ".a",
-        "a.",
-        "a..b",
-        "a[b]",
-        "a[\"b\"",
-        "a[\"b\"]c",
-        "a b",
-        "1a",
-    ] {
+    for text in ["", ".a", "a.", "a..b", "a[b]", "a[\"b\"", "a[\"b\"]c", "a b", "1a"] {
         assert!(text.parse::<FactPath>().is_err(), "{text}");
     }
 }
@@ -538,10 +422,6 @@ fn errors_suggest_the_cel_spelling_of_an_operator() {
         ("a.b ='x'", "`=` is written `==`"),
     ] {
         let refused = Expression::parse(text).expect_err(text);
-        assert!(
-            refused.message.ends_with(ours),
-            "{text}: {}",
-            refused.message
-        );
+        assert!(refused.message.ends_with(ours), "{text}: {}", refused.message);
     }
 }

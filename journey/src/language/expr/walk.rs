@@ -142,14 +142,12 @@ fn elements(range: Cow<'_, Value>) -> Result<Vec<Cow<'_, Value>>, Miss> {
     Ok(match range {
         Cow::Borrowed(Value::List(list)) => list.iter().map(Cow::Borrowed).collect(),
         Cow::Owned(Value::List(list)) => list.into_iter().map(Cow::Owned).collect(),
-        Cow::Borrowed(Value::Map(map)) => map
-            .keys()
-            .map(|k| Cow::Owned(Value::String(k.clone())))
-            .collect(),
-        Cow::Owned(Value::Map(map)) => map
-            .into_keys()
-            .map(|k| Cow::Owned(Value::String(k)))
-            .collect(),
+        Cow::Borrowed(Value::Map(map)) => {
+            map.keys().map(|k| Cow::Owned(Value::String(k.clone()))).collect()
+        }
+        Cow::Owned(Value::Map(map)) => {
+            map.into_keys().map(|k| Cow::Owned(Value::String(k))).collect()
+        }
         other => {
             return Err(Miss::Error(format!(
                 "can iterate only over a list or a map, found {}",

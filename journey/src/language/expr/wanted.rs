@@ -54,11 +54,9 @@ fn want(node: &Node, into: &mut Wanted) {
 fn constant(node: &Node) -> Option<Value> {
     match node {
         Node::Literal(value) => Some(value.clone()),
-        Node::List(elements) => elements
-            .iter()
-            .map(constant)
-            .collect::<Option<_>>()
-            .map(Value::List),
+        Node::List(elements) => {
+            elements.iter().map(constant).collect::<Option<_>>().map(Value::List)
+        }
         _ => None,
     }
 }

@@ -13,9 +13,7 @@ pub(super) fn lint(definition: &definition::Journey, compiled: &Compiled, proble
         let kind = action.kind;
         if let Some((key, help)) = lacks(action) {
             let what = format!("the action `{kind}` needs `{key}`");
-            problems
-                .coded(Code::MissingKey(key))
-                .warning(&written.place, what, help);
+            problems.coded(Code::MissingKey(key)).warning(&written.place, what, help);
         }
         let (Some(keys), Body::Map(given)) = (kind.keys(), &action.body) else {
             continue;
@@ -27,10 +25,7 @@ pub(super) fn lint(definition: &definition::Journey, compiled: &Compiled, proble
                 Some(near) => format!("did you mean `{near}`?"),
                 None => format!("its keys are {}", keys.join(", ")),
             };
-            let what = format!(
-                "`{}` is not a valid key for the action `{kind}`",
-                short(key)
-            );
+            let what = format!("`{}` is not a valid key for the action `{kind}`", short(key));
             problems.warning(&written.place, what, help);
         }
     }

@@ -15,10 +15,7 @@ pub(crate) fn lint(
     problems: &mut Problems,
 ) {
     // With an empty customer record, only dates that depend on no data can be computed.
-    let stranger = Customer::new(Identifier {
-        name: "key".to_owned(),
-        value: String::new(),
-    });
+    let stranger = Customer::new(Identifier { name: "key".to_owned(), value: String::new() });
     let scope = Scope::of_customer(&stranger, now);
     let base = &compiled.base;
     let past = |date: Option<Time>| date.filter(|date| *date < now);
@@ -49,11 +46,7 @@ pub(crate) fn lint(
                 false => "customers take this transition without waiting",
             };
             if let Some(date) = date {
-                problems.warning(
-                    &written.place,
-                    format!("{date} has passed, so {effect}"),
-                    help,
-                );
+                problems.warning(&written.place, format!("{date} has passed, so {effect}"), help);
             }
         }
         let reminders = written.remind.iter().flat_map(|several| &several.0);

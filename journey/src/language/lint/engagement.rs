@@ -12,10 +12,7 @@ const FIELDS: [&str; 4] = ["journey", "place", "template", "url"];
 
 pub(super) fn lint(definition: &definition::Journey, compiled: &Compiled, problems: &mut Problems) {
     // A journey that sends no email must be waiting for another journey's emails on purpose.
-    if !compiled
-        .actions()
-        .any(|action| action.kind.goes_to(Destination::Relay))
-    {
+    if !compiled.actions().any(|action| action.kind.goes_to(Destination::Relay)) {
         return;
     }
     let mut check = |place: &Location,
@@ -43,23 +40,13 @@ pub(super) fn lint(definition: &definition::Journey, compiled: &Compiled, proble
             | Trigger::All { kinds, .. }
             | Trigger::Sequence { kinds, .. } = &way.trigger
             {
-                check(
-                    &written.place,
-                    kinds,
-                    [&way.where_, &way.when],
-                    way.trigger.filters(),
-                );
+                check(&written.place, kinds, [&way.where_, &way.when], way.trigger.filters());
             } else if let Trigger::Absent { kind, after, .. } = &way.trigger
                 && after.iter().all(|first| first.starts_with("email."))
             {
                 // `where` also applies to the signal in `after`. Suggest it only if that is an
                 // email signal too, since other signals would not pass the filter.
-                check(
-                    &written.place,
-                    std::slice::from_ref(kind),
-                    [&way.where_, &None],
-                    &[],
-                );
+                check(&written.place, std::slice::from_ref(kind), [&way.where_, &None], &[]);
             }
         }
     }
@@ -67,9 +54,5 @@ pub(super) fn lint(definition: &definition::Journey, compiled: &Compiled, proble
 
 fn names_email(test: &Expression) -> bool {
     let mut paths = test.builtins().iter();
-    paths.any(|path| {
-        FIELDS
-            .iter()
-            .any(|field| path.0 == ["signal", "data", *field])
-    })
+    paths.any(|path| FIELDS.iter().any(|field| path.0 == ["signal", "data", *field]))
 }

@@ -53,12 +53,7 @@ fn unreachable(definition: &definition::Journey, compiled: &Compiled, problems: 
             "add a transition to its stage, or choose another stage",
         );
     }
-    for (stage, _) in definition
-        .stages
-        .iter()
-        .zip(reached)
-        .filter(|(_, reached)| !reached)
-    {
+    for (stage, _) in definition.stages.iter().zip(reached).filter(|(_, reached)| !reached) {
         problems.warning(
             &stage.stage.place,
             format!("the stage `{}` cannot be reached", stage.stage.text),
@@ -75,10 +70,7 @@ fn dead_ends(definition: &definition::Journey, compiled: &Compiled, problems: &m
             continue;
         }
         let message = if compiled.exit.is_empty() {
-            format!(
-                "the stage `{}` is a dead end: nothing leads out of it",
-                stage.name
-            )
+            format!("the stage `{}` is a dead end: nothing leads out of it", stage.name)
         } else {
             format!(
                 "the stage `{}` is a dead end: only an exit rule leads out of it, and that may never apply",
@@ -158,10 +150,8 @@ fn loops(definition: &definition::Journey, compiled: &Compiled, problems: &mut P
             if !leads_to(&ways, way.to, number, false) {
                 continue;
             }
-            let place = definition.stages[number]
-                .transitions
-                .as_ref()
-                .map(|list| &list[transition].place);
+            let place =
+                definition.stages[number].transitions.as_ref().map(|list| &list[transition].place);
             let place = place.unwrap_or(&definition.stages[number].place);
             let target = &compiled.stages[way.to].name;
             if way.certain && leads_to(&ways, way.to, number, true) {
@@ -191,10 +181,7 @@ fn leads_to(ways: &[Vec<Quick>], from: usize, to: usize, certain: bool) -> bool 
         }
         if !std::mem::replace(&mut seen[number], true) {
             open.extend(
-                ways[number]
-                    .iter()
-                    .filter(|way| way.certain || !certain)
-                    .map(|way| way.to),
+                ways[number].iter().filter(|way| way.certain || !certain).map(|way| way.to),
             );
         }
     }

@@ -18,10 +18,7 @@ pub(super) fn lint(definition: &definition::Journey, compiled: &Compiled, proble
     for (written, stage) in definition.stages.iter().zip(&compiled.stages) {
         lint.waits(
             &written.place,
-            stage
-                .stalled_after
-                .iter()
-                .chain(stage.deadlines.iter().map(|d| &d.after)),
+            stage.stalled_after.iter().chain(stage.deadlines.iter().map(|d| &d.after)),
         );
         lint.waits(&written.place, stage.repeats.iter().map(|r| &r.every));
         let repeats = written.repeat.iter().flat_map(|several| &several.0);
@@ -41,10 +38,7 @@ pub(super) fn lint(definition: &definition::Journey, compiled: &Compiled, proble
     }
     for (written, action) in actions(definition, compiled) {
         lint.in_round = Place::parse(&action.place).recurring().is_some();
-        for expression in templates(action)
-            .iter()
-            .flat_map(|template| template.expressions())
-        {
+        for expression in templates(action).iter().flat_map(|template| template.expressions()) {
             lint.expression(expression, &written.place);
         }
     }
@@ -158,10 +152,7 @@ impl<'a> Names<'a> {
                 ),
             }
         }
-        self.waits(
-            &definition.place,
-            compiled.deadlines.iter().map(|d| &d.after),
-        );
+        self.waits(&definition.place, compiled.deadlines.iter().map(|d| &d.after));
     }
 
     fn both(&mut self, place: &Location, tests: [(&Option<Condition>, &Option<Expression>); 2]) {
@@ -181,10 +172,7 @@ impl<'a> Names<'a> {
     }
 
     fn transition(&mut self, written: &definition::Transition, way: &crate::compiled::Transition) {
-        self.both(
-            &written.place,
-            [(&written.where_, &way.where_), (&written.when, &way.when)],
-        );
+        self.both(&written.place, [(&written.where_, &way.where_), (&written.when, &way.when)]);
         let kept = written.keep.iter().flat_map(|pairs| &pairs.0);
         for ((_, written), (_, value)) in kept.zip(&way.keep) {
             self.expression(value, &written.place);
@@ -200,10 +188,9 @@ impl<'a> Names<'a> {
             self.expression(zone, &written.place);
         }
         match &way.trigger {
-            Trigger::At(at) => self.expression(
-                at,
-                written.at.as_ref().map_or(&written.place, |at| &at.place),
-            ),
+            Trigger::At(at) => {
+                self.expression(at, written.at.as_ref().map_or(&written.place, |at| &at.place))
+            }
             Trigger::After(wait)
             | Trigger::Absent { within: wait, .. }
             | Trigger::Idle { period: wait, .. } => {
@@ -224,9 +211,7 @@ impl<'a> Names<'a> {
 
     /// Warns if an expression that runs before the execution starts reads variables, facts, action results or `execution`.
     fn before_the_start(&mut self, expression: &Expression, place: &Location, what: &str) {
-        let early = ["vars", "execution", "action"]
-            .into_iter()
-            .find(|root| expression.uses(root));
+        let early = ["vars", "execution", "action"].into_iter().find(|root| expression.uses(root));
         let fact = expression.mentions().first().map(ToString::to_string);
         if let Some(name) = early.map(|root| format!("{root}.…")).or(fact) {
             self.problems.warning(
@@ -258,8 +243,7 @@ impl<'a> Names<'a> {
                     |near| format!("did you mean `{near}`? Put text in quotes"),
                 )
             };
-            self.problems
-                .warning(place, format!("nothing provides `{name}`"), help);
+            self.problems.warning(place, format!("nothing provides `{name}`"), help);
         }
         for path in expression.builtins() {
             self.builtin(path, place);
@@ -309,8 +293,7 @@ impl<'a> Names<'a> {
                         },
                         |near| format!("did you mean `action.{near}.status`?"),
                     );
-                    self.problems
-                        .warning(place, format!("nothing provides `{path}`"), help);
+                    self.problems.warning(place, format!("nothing provides `{path}`"), help);
                 }
             }
             root => {
@@ -323,8 +306,7 @@ impl<'a> Names<'a> {
                         || format!("its fields are {}", fields.join(", ")),
                         |near| format!("did you mean `{root}.{near}`?"),
                     );
-                    self.problems
-                        .warning(place, format!("nothing provides `{path}`"), help);
+                    self.problems.warning(place, format!("nothing provides `{path}`"), help);
                 }
             }
         }

@@ -9,12 +9,8 @@ use crate::value::Value;
 pub(super) fn lint(definition: &definition::Journey, compiled: &Compiled, problems: &mut Problems) {
     entries(definition, compiled, problems);
     for (written, stage) in definition.stages.iter().zip(&compiled.stages) {
-        let places: Vec<&Location> = written
-            .transitions
-            .iter()
-            .flatten()
-            .map(|way| &way.place)
-            .collect();
+        let places: Vec<&Location> =
+            written.transitions.iter().flatten().map(|way| &way.place).collect();
         for (number, place) in places.iter().enumerate() {
             if let Some(why) = never_first(compiled, stage, number) {
                 problems.warning(
@@ -45,12 +41,8 @@ impl Tests<'_> {
 }
 
 fn entries(definition: &definition::Journey, compiled: &Compiled, problems: &mut Problems) {
-    for (number, (written, rule)) in definition
-        .entry
-        .iter()
-        .flatten()
-        .zip(&compiled.entry)
-        .enumerate()
+    for (number, (written, rule)) in
+        definition.entry.iter().flatten().zip(&compiled.entry).enumerate()
     {
         let tests = Tests(rule.where_.as_ref(), rule.when.as_ref());
         let taken = |kind: &String| {
@@ -116,21 +108,17 @@ fn never_first(compiled: &Compiled, stage: &Stage, number: usize) -> Option<Stri
             .then(|| "an earlier transition is true whenever this one is".to_owned()),
         Trigger::After(wait) => {
             let span = wait.exact()?;
-            let sooner = stage
-                .transitions
-                .iter()
-                .enumerate()
-                .any(|(other, earlier)| {
-                    let Trigger::After(first) = &earlier.trigger else {
-                        return false;
-                    };
-                    let certain = Tests(None, earlier.when.as_ref()).cover(Tests(None, None));
-                    certain
-                        && earlier.to.is_some()
-                        && first
-                            .exact()
-                            .is_some_and(|first| first < span || first == span && other < number)
-                });
+            let sooner = stage.transitions.iter().enumerate().any(|(other, earlier)| {
+                let Trigger::After(first) = &earlier.trigger else {
+                    return false;
+                };
+                let certain = Tests(None, earlier.when.as_ref()).cover(Tests(None, None));
+                certain
+                    && earlier.to.is_some()
+                    && first
+                        .exact()
+                        .is_some_and(|first| first < span || first == span && other < number)
+            });
             if sooner {
                 return Some("another transition fires sooner".to_owned());
             }
@@ -150,11 +138,7 @@ fn moved_by_deadline(stage: &Stage, before: Span) -> bool {
 fn deadlines(written: &definition::Stage, stage: &Stage, problems: &mut Problems) {
     let places = definition::items(written.deadline.as_ref());
     for (written, deadline) in places.iter().zip(&stage.deadlines) {
-        if deadline
-            .after
-            .exact()
-            .is_some_and(|after| moved_by_deadline(stage, after))
-        {
+        if deadline.after.exact().is_some_and(|after| moved_by_deadline(stage, after)) {
             problems.warning(
                 &written.place,
                 "this deadline can never be reached: an earlier one leaves the stage",

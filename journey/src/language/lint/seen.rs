@@ -34,11 +34,7 @@ pub(crate) fn lint(uses: &Uses, compiled: &Compiled, seen: &Seen, problems: &mut
         return;
     }
     let lint = Lint::new(uses, compiled, seen);
-    let types = uses
-        .types
-        .iter()
-        .chain(&uses.happened)
-        .filter(|_| has_signals);
+    let types = uses.types.iter().chain(&uses.happened).filter(|_| has_signals);
     let types = types.map(|(kind, place)| (lint.signal_type(kind), place));
     let paths = uses
         .paths
@@ -84,11 +80,8 @@ impl Seen {
             [root, rest @ ..] if root == "customer" => self.attribute(rest),
             _ => None,
         });
-        let mut found = Vec::from_iter(
-            findings
-                .take(MAX_UNSET)
-                .map(|f| (f.message, help(f.similar))),
-        );
+        let mut found =
+            Vec::from_iter(findings.take(MAX_UNSET).map(|f| (f.message, help(f.similar))));
         found.dedup();
         found
     }
@@ -142,13 +135,7 @@ impl<'a> Lint<'a> {
                 own_attributes.extend(attributes.keys().map(String::as_str));
             }
         }
-        Lint {
-            uses,
-            compiled,
-            seen,
-            own_types,
-            own_attributes,
-        }
+        Lint { uses, compiled, seen, own_types, own_attributes }
     }
 
     fn signal_type(&self, kind: &str) -> Option<Finding> {
@@ -239,10 +226,7 @@ impl<'a> Lint<'a> {
         if self.seen.incomplete
             || expected
                 .any(|kind| !self.seen.types.contains_key(kind) && below(path, kind).is_some())
-            || self
-                .own_types
-                .iter()
-                .any(|kind| below(path, kind).is_some())
+            || self.own_types.iter().any(|kind| below(path, kind).is_some())
         {
             return None;
         }
@@ -253,10 +237,7 @@ impl<'a> Lint<'a> {
                 similar = similar.or(near.map(|near| join(&object, &near)));
             }
         }
-        Some(Finding {
-            message: format!("no signal has provided `{path}`"),
-            similar,
-        })
+        Some(Finding { message: format!("no signal has provided `{path}`"), similar })
     }
 
     fn is_unknown(&self, kind: &str) -> bool {

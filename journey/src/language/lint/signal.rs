@@ -39,11 +39,7 @@ pub(super) fn lint(definition: &definition::Journey, compiled: &Compiled, proble
         }
         let reminders = written.remind.iter().flat_map(|several| &several.0);
         for (written, reminder) in reminders.zip(&stage.reminders) {
-            lint.actions(
-                &written.actions,
-                &reminder.actions,
-                "a reminder has no signal",
-            );
+            lint.actions(&written.actions, &reminder.actions, "a reminder has no signal");
             lint.round(written.when.as_ref(), reminder.when.as_ref(), "a reminder");
         }
         for (written, way) in written.transitions.iter().flatten().zip(&stage.transitions) {

@@ -12,10 +12,7 @@ pub(super) fn lint(definition: &definition::Journey, compiled: &Compiled, proble
         if reachable(compiled, targets(stage), targets)[number] {
             problems.error_with_help(
                 &written.place,
-                format!(
-                    "a loop that never waits: the split `{}` leads back to itself",
-                    split.name
-                ),
+                format!("a loop that never waits: the split `{}` leads back to itself", split.name),
                 "lead its groups to stages that wait for a signal or a timer",
             );
         }

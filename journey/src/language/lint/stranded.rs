@@ -18,9 +18,7 @@ pub(super) fn lint(definition: &definition::Journey, compiled: &Compiled, proble
         for (written, way) in ways.filter(|(_, way)| way.to.is_some()) {
             let is_unhandled = |kind: &&String| !leads_out(compiled, stage, kind);
             let name = &stage.name;
-            if let Trigger::Absent {
-                kind, after: None, ..
-            } = &way.trigger
+            if let Trigger::Absent { kind, after: None, .. } = &way.trigger
                 && is_unhandled(&kind)
             {
                 problems.warning(
@@ -43,17 +41,14 @@ pub(super) fn lint(definition: &definition::Journey, compiled: &Compiled, proble
 /// `!happened(web.login, 30d)`, which becomes true as time passes.
 fn expiring(way: &Transition) -> impl Iterator<Item = &String> {
     let when = way.when.iter().filter(move |_| way.trigger.is_timed());
-    when.filter(|when| when.turns_true_with_time())
-        .flat_map(Expression::happened)
+    when.filter(|when| when.turns_true_with_time()).flat_map(Expression::happened)
 }
 
 /// Whether time alone takes every customer out of the stage.
 fn is_left_in_time(stage: &Stage) -> bool {
     let is_certain = |way: &Transition| {
-        let is_timed = matches!(
-            way.trigger,
-            Trigger::After(_) | Trigger::At(_) | Trigger::Idle { .. }
-        );
+        let is_timed =
+            matches!(way.trigger, Trigger::After(_) | Trigger::At(_) | Trigger::Idle { .. });
         way.otherwise || (way.to.is_some() && is_timed && expiring(way).next().is_none())
     };
     stage.deadlines.iter().any(|deadline| deadline.to.is_some())

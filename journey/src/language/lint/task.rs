@@ -44,10 +44,7 @@ pub(super) fn lint(definition: &definition::Journey, compiled: &Compiled, proble
                 let names: Vec<String> = outcomes.iter().map(|o| short(&o.to_json())).collect();
                 problems.warning(
                     &written.place,
-                    format!(
-                        "the task `{name}` has no outcome {}",
-                        short(&tested.to_json())
-                    ),
+                    format!("the task `{name}` has no outcome {}", short(&tested.to_json())),
                     format!("its outcomes are {}", names.join(", ")),
                 );
             }

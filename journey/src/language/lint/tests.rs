@@ -15,11 +15,7 @@ fn reported(stages: &str) -> Vec<String> {
         .map(|p| {
             format!(
                 "{}{}:{} {}",
-                if p.severity == Severity::Error {
-                    "error "
-                } else {
-                    ""
-                },
+                if p.severity == Severity::Error { "error " } else { "" },
                 p.line,
                 p.path,
                 p.message
@@ -44,10 +40,7 @@ fn unreachable_stages_and_dead_ends_are_reported() {
     let with = |text: &str| format!("{ENTRY}{text}");
     let cases: Vec<(String, &[&str])> = vec![
         (with("stages: [{ stage: x, end: done }]"), &[]),
-        (
-            "stages: [{ stage: x, end: done }]".to_owned(),
-            &["1: nothing starts an execution"],
-        ),
+        ("stages: [{ stage: x, end: done }]".to_owned(), &["1: nothing starts an execution"]),
         (
             with("stages: [{ stage: x, end: done }, { stage: y, end: done }]"),
             &["3:stages[1].stage the stage `y` cannot be reached"],
@@ -59,10 +52,7 @@ fn unreachable_stages_and_dead_ends_are_reported() {
                 "4:stages[1].stage the stage `y` cannot be reached",
             ],
         ),
-        (
-            with("stages: [{ stage: x }]"),
-            &["3:stages[0].stage the stage `x` is a dead end"],
-        ),
+        (with("stages: [{ stage: x }]"), &["3:stages[0].stage the stage `x` is a dead end"]),
         (with("deadline: { after: 3d }\nstages: [{ stage: x }]"), &[]),
         // These are still dead ends: an exit rule may never match, and a deadline that led into the
         // stage cannot fire again.
@@ -133,39 +123,21 @@ fn preempted_rules_are_reported() {
         ("{ to: y, on: c.d }, { to: y, on: c.d }", vec![never]),
         ("{ to: y, on: [c.d, e.f] }, { to: y, on: c.d }", vec![never]),
         ("{ to: y, on: c.d }, { to: y, on: [c.d, e.f] }", vec![]),
-        (
-            "{ to: y, on: c.d, where: signal.data.a == 1 }, { to: y, on: c.d }",
-            vec![],
-        ),
+        ("{ to: y, on: c.d, where: signal.data.a == 1 }, { to: y, on: c.d }", vec![]),
         (
             "{ to: y, on: c.d, where: signal.data.a == 1 }, { to: y, on: c.d, where: signal.data.a == 1 }",
             vec![never],
         ),
-        (
-            "{ to: y, on: c.d }, { to: y, on: gone.for.good }",
-            vec![never],
-        ),
-        (
-            "{ to: y, when: A.B.c == 1 }, { to: y, when: A.B.c == 1 }",
-            vec![never],
-        ),
-        (
-            "{ to: y, when: A.B.c == 1 }, { to: y, when: A.B.c == 2 }",
-            vec![],
-        ),
+        ("{ to: y, on: c.d }, { to: y, on: gone.for.good }", vec![never]),
+        ("{ to: y, when: A.B.c == 1 }, { to: y, when: A.B.c == 1 }", vec![never]),
+        ("{ to: y, when: A.B.c == 1 }, { to: y, when: A.B.c == 2 }", vec![]),
         ("{ to: y, after: 1d }, { to: y, after: 3d }", vec![never]),
-        (
-            "{ to: y, after: 1d, when: A.B.c == 1 }, { to: y, after: 3d }",
-            vec![],
-        ),
+        ("{ to: y, after: 1d, when: A.B.c == 1 }, { to: y, after: 3d }", vec![]),
         (
             "{ to: y, after: 3d }, { to: y, after: 1d }",
             vec!["6:stages[0].transitions[0] this transition can never fire"],
         ),
-        (
-            "{ to: y, on: c.d }, { to: y, on: e.f, when: false }",
-            vec![never],
-        ),
+        ("{ to: y, on: c.d }, { to: y, on: e.f, when: false }", vec![never]),
     ];
     for (ways, expected) in &cases {
         expect(&[(&with(ways), expected)]);
@@ -200,11 +172,7 @@ fn names_that_nothing_provides() {
             "on: c.d, when: vars.a == 1",
             vec!["6:stages[0].transitions[0].when nothing provides `vars.a`"],
         ),
-        (
-            "variables: { a: { from: signal.data.a } }",
-            "on: c.d, when: vars.a == 1",
-            vec![],
-        ),
+        ("variables: { a: { from: signal.data.a } }", "on: c.d, when: vars.a == 1", vec![]),
         (
             "variables: { a: { type: number } }",
             "on: c.d, when: vars.a == 1",
@@ -230,16 +198,8 @@ fn names_that_nothing_provides() {
             "on: Books.Invoice.paid, when: books.invoice.Status == 1",
             vec!["6:stages[0].transitions[0].when `books.invoice.Status` differs only in case"],
         ),
-        (
-            "title: t",
-            "on: Books.Invoice.paid, when: Books.Invoice.Status == 1",
-            vec![],
-        ),
-        (
-            "title: t",
-            "on: action.failed",
-            vec!["1: nothing provides the signal `action.failed`"],
-        ),
+        ("title: t", "on: Books.Invoice.paid, when: Books.Invoice.Status == 1", vec![]),
+        ("title: t", "on: action.failed", vec!["1: nothing provides the signal `action.failed`"]),
         (
             "title: t",
             "after: 3d, when: signal.data.x == 1",
@@ -321,10 +281,7 @@ fn reading_an_unavailable_signal_is_reported() {
             &["error 6:stages[0].transitions[0].when this transition is triggered by time"],
         ),
         // A transition that a signal triggers can read that signal.
-        (
-            way("all: [c.d, e.f], do: [{ log: \"{{ signal.id }}\" }]"),
-            &[],
-        ),
+        (way("all: [c.d, e.f], do: [{ log: \"{{ signal.id }}\" }]"), &[]),
         // A pattern's condition may become true after its last signal.
         (
             way("all: [c.d, e.f], when: signal.data.x == 1, do: [{ log: \"{{ signal.id }}\" }]"),
@@ -394,22 +351,13 @@ fn lint_warns_if_a_signal_may_arrive_before_its_condition_holds() {
     };
     let cases: [(&str, &[&str]); 9] = [
         ("{ to: y, on: c.d, when: A.B.c == 1 }", &[LOST]),
-        (
-            "{ to: y, on: c.d, when: action.s.status == 'done' }",
-            &[LOST],
-        ),
+        ("{ to: y, on: c.d, when: action.s.status == 'done' }", &[LOST]),
         ("{ to: y, on: [c.d, A.B.e], when: A.B.c == 1 }", &[LOST]),
         // There is no warning if the signal itself sets the fact, or another transition handles the
         // signal.
         ("{ to: y, on: A.B.e, when: A.B.c == 1 }", &[]),
-        (
-            "{ to: y, on: c.d, when: A.B.c == 1 }, { to: x, on: c.d }",
-            &[],
-        ),
-        (
-            "{ to: y, on: c.d, when: A.B.c == 1 }, { to: x, on: c.d, where: signal.data.x }",
-            &[LOST],
-        ),
+        ("{ to: y, on: c.d, when: A.B.c == 1 }, { to: x, on: c.d }", &[]),
+        ("{ to: y, on: c.d, when: A.B.c == 1 }, { to: x, on: c.d, where: signal.data.x }", &[LOST]),
         ("{ to: y, on: c.d, when: A.B.c == signal.data.c }", &[]),
         ("{ to: y, on: c.d, when: customer.country == 'NL' }", &[]),
         ("{ to: y, all: [c.d], when: A.B.c == 1 }", &[]),
@@ -427,22 +375,10 @@ fn a_wait_for_a_click_should_name_its_email() {
         ("sequence: [email.opened, a.c]", true),
         ("absent: email.opened, within: 3d", true),
         ("absent: email.clicked, after: a.c, within: 3d", false),
-        (
-            "absent: email.opened, within: 3d, where: signal.data.journey == 'j'",
-            false,
-        ),
-        (
-            "on: email.clicked, where: signal.data.seconds_since_sent > 10",
-            true,
-        ),
-        (
-            "on: email.clicked, where: signal.data.journey == 'j'",
-            false,
-        ),
-        (
-            "on: email.clicked, where: signal.data.url.contains('confirm')",
-            false,
-        ),
+        ("absent: email.opened, within: 3d, where: signal.data.journey == 'j'", false),
+        ("on: email.clicked, where: signal.data.seconds_since_sent > 10", true),
+        ("on: email.clicked, where: signal.data.journey == 'j'", false),
+        ("on: email.clicked, where: signal.data.url.contains('confirm')", false),
         ("on: a.c", false),
     ] {
         let found = reported(&format!(
@@ -452,14 +388,7 @@ fn a_wait_for_a_click_should_name_its_email() {
     transitions: [{{ to: y, {trigger} }}]
   - {{ stage: y, end: done }}"
         ));
-        assert!(
-            !found.iter().any(|one| one.starts_with("error")),
-            "{found:?}"
-        );
-        assert_eq!(
-            found.iter().any(|one| one.contains("from any email")),
-            warns,
-            "{trigger}"
-        );
+        assert!(!found.iter().any(|one| one.starts_with("error")), "{found:?}");
+        assert_eq!(found.iter().any(|one| one.contains("from any email")), warns, "{trigger}");
     }
 }

@@ -67,10 +67,7 @@ pub(crate) fn starts_with_relay_tag(url: &str) -> bool {
 
 /// Whether a URL started with a relay's tag before Markdown encoded it or removed its angle brackets.
 pub(crate) fn is_altered_relay_tag(url: &str) -> bool {
-    let decoded = url
-        .replace("%5B", "[")
-        .replace("%5D", "]")
-        .replace("%7C", "|");
+    let decoded = url.replace("%5B", "[").replace("%5D", "]").replace("%7C", "|");
     starts_with_relay_tag(&decoded) || starts_with_relay_tag(&format!("<{url}>"))
 }
 
@@ -89,12 +86,7 @@ pub(super) fn find(text: &str) -> Option<(usize, String)> {
 /// Advice for the content of a `{{ … }}` that is written for Handlebars, Go or Braze.
 pub(super) fn in_braces(content: &str) -> Option<String> {
     let is_foreign = content.starts_with(['#', '/', '>', '^', '{']) || content.contains("${");
-    is_foreign.then(|| {
-        format!(
-            "is a merge tag of another product; write {}",
-            alternative(content)
-        )
-    })
+    is_foreign.then(|| format!("is a merge tag of another product; write {}", alternative(content)))
 }
 
 pub(super) fn alternative(tag: &str) -> &'static str {

@@ -99,9 +99,7 @@ impl<'a> Tag<'a> {
                     attributes,
                 };
             };
-            let name_end = until(start + first.len_utf8(), &|c| {
-                is_space(c) || "/>=".contains(c)
-            });
+            let name_end = until(start + first.len_utf8(), &|c| is_space(c) || "/>=".contains(c));
             let mut value = "";
             at = name_end;
             let equals = until(name_end, &|c| !is_space(c));

@@ -77,20 +77,14 @@ impl Base {
     /// The time zone for dates in messages to a customer.
     pub fn zone_for(&self, customer: &Customer) -> TimeZone {
         let own = reading::customer_zone(customer).filter(|_| !self.formats.ignores_customer);
-        let default = self
-            .formats
-            .zone
-            .as_ref()
-            .or(self.formats.workspace_zone.as_ref());
+        let default = self.formats.zone.as_ref().or(self.formats.workspace_zone.as_ref());
         own.unwrap_or_else(|| default.unwrap_or(&self.zone).clone())
     }
 }
 
 /// The customer's own language. With `language: de` and `locale: de-CH`, it is `de-CH`.
 pub fn of_customer(customer: &Customer) -> Option<String> {
-    let tags = ATTRIBUTES
-        .iter()
-        .filter_map(|name| normalize(attribute(customer, name)?));
+    let tags = ATTRIBUTES.iter().filter_map(|name| normalize(attribute(customer, name)?));
     tags.reduce(|first, next| if refines(&next, &first) { next } else { first })
 }
 
@@ -124,10 +118,7 @@ pub fn normalize(tag: &str) -> Option<String> {
 /// Reads a language tag that an author wrote.
 pub(crate) fn parse(tag: &str) -> Result<String, String> {
     normalize(tag).ok_or_else(|| {
-        format!(
-            "`{}` is not a language tag such as `de` or `en-GB`",
-            crate::problem::short(tag)
-        )
+        format!("`{}` is not a language tag such as `de` or `en-GB`", crate::problem::short(tag))
     })
 }
 
@@ -139,15 +130,11 @@ pub fn currency(code: &str) -> Result<String, String> {
     if code.len() == 3 && code.bytes().all(|b| b.is_ascii_alphabetic()) {
         return Ok(code.to_ascii_uppercase());
     }
-    Err(format!(
-        "`{}` is not a currency code such as `EUR` or `USD`",
-        crate::problem::short(code)
-    ))
+    Err(format!("`{}` is not a currency code such as `EUR` or `USD`", crate::problem::short(code)))
 }
 
 fn refines(tag: &str, general: &str) -> bool {
-    tag.strip_prefix(general)
-        .is_some_and(|rest| rest.is_empty() || rest.starts_with('-'))
+    tag.strip_prefix(general).is_some_and(|rest| rest.is_empty() || rest.starts_with('-'))
 }
 
 fn attribute<'c>(customer: &'c Customer, name: &str) -> Option<&'c str> {

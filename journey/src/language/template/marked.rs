@@ -61,8 +61,7 @@ impl Marked {
     }
 
     pub(super) fn push_text(&mut self, text: &str) {
-        self.text
-            .extend(text.split(OPEN).flat_map(|piece| piece.split(CLOSE)));
+        self.text.extend(text.split(OPEN).flat_map(|piece| piece.split(CLOSE)));
     }
 
     pub(super) fn push_value(&mut self, value: impl Into<Printed>) {
@@ -173,8 +172,7 @@ impl Marked {
             let word = url::last_word(before);
             // Charge for rescanning the preceding word, and for the rescan before each part of a joined value.
             let parts = value.parts.as_deref().unwrap_or_default();
-            self.budget
-                .spend(word.len() * URL_READS + parts.len() * value.text.len())?;
+            self.budget.spend(word.len() * URL_READS + parts.len() * value.text.len())?;
             Ok(match url::in_word(word) {
                 Some(url) => escape(&value.in_url(&url, after).into()),
                 None => escape(value.bare_link().as_ref().unwrap_or(value)),
@@ -207,9 +205,7 @@ impl Marked {
                 return Some(String::new());
             }
             let has_value = attribute.value.contains(OPEN);
-            has_value
-                .then(|| self.attribute(&name, attribute, warnings))?
-                .ok()
+            has_value.then(|| self.attribute(&name, attribute, warnings))?.ok()
         });
         if misplaced {
             let start = 1 + usize::from(tag.closing);
@@ -221,8 +217,7 @@ impl Marked {
         }
         // Budget errors from attributes are discarded above, but an exceeded budget stays exceeded,
         // so this call reports them.
-        self.budget
-            .write(warnings[earlier..].iter().map(String::len).sum())?;
+        self.budget.write(warnings[earlier..].iter().map(String::len).sum())?;
         Ok(rewritten)
     }
 

@@ -48,11 +48,7 @@ impl Placeholder {
     /// text.
     pub fn eval(&self, base: &Base, scope: &Scope<'_>, budget: &Budget) -> Result<Value, Miss> {
         let value = self.value(base, scope, budget)?;
-        Ok(if self.json {
-            Value::String(value.to_json())
-        } else {
-            value
-        })
+        Ok(if self.json { Value::String(value.to_json()) } else { value })
     }
 
     /// The first value that is set and not blank, or else that of the last fallback.
@@ -105,9 +101,7 @@ impl Placeholder {
 
 /// Whether the content of `{{ … }}` only names a value, like `customer.name`.
 pub(super) fn is_bare_name(source: &str) -> bool {
-    source
-        .chars()
-        .all(|c| c.is_alphanumeric() || c == '.' || c == '_')
+    source.chars().all(|c| c.is_alphanumeric() || c == '.' || c == '_')
 }
 
 /// Whether a value is null, whitespace, or an empty list or map. `false` and `0` are not blank.

@@ -43,11 +43,7 @@ impl From<String> for Printed {
 
 impl Printed {
     pub fn new(text: String, encoded: Encoded) -> Printed {
-        Printed {
-            text,
-            encoded,
-            ..Printed::default()
-        }
+        Printed { text, encoded, ..Printed::default() }
     }
 
     /// Concatenates literal text and values into one value. If the result is used as a URL, a value
@@ -70,11 +66,9 @@ impl Printed {
                 Fragment::Value(value) if value.is_component && !in_parameter => {
                     link.push_str(&value.in_url(SEGMENT, ""));
                 }
-                Fragment::Value(Printed {
-                    link: Some(text),
-                    is_component: false,
-                    ..
-                }) => link.push_str(text),
+                Fragment::Value(Printed { link: Some(text), is_component: false, .. }) => {
+                    link.push_str(text)
+                }
                 Fragment::Value(value) if in_parameter => {
                     link.push_str(&value.in_url(PARAMETER, ""));
                 }
@@ -117,11 +111,7 @@ impl Printed {
 
     /// Escapes the value for HTML text or a quoted attribute.
     pub fn in_html(&self) -> String {
-        let escape = if self.encoded.html {
-            escape_once
-        } else {
-            escape_html
-        };
+        let escape = if self.encoded.html { escape_once } else { escape_html };
         match self.encoded.breaks {
             true => escape(&self.text.replace("<br />\n", "\n").replace("<br />", "\n")),
             false => escape(&self.text),
@@ -165,18 +155,14 @@ fn ends_in_authority(text: &str) -> bool {
 fn ends_in_parameter(part: &Fragment, starts_in_one: bool) -> bool {
     match part {
         Fragment::Text(text)
-        | Fragment::Value(Printed {
-            link: Some(text),
-            is_component: false,
-            ..
-        }) => {
+        | Fragment::Value(Printed { link: Some(text), is_component: false, .. }) => {
             let last = text.chars().rfind(|c| "?&#= \n".contains(*c));
             last.map_or(starts_in_one, |last| last == '=')
         }
         // A value can itself open a parameter, as `https://a.org/?q=` does.
-        Fragment::Value(Printed {
-            text, is_component, ..
-        }) => starts_in_one || (!is_component && text.ends_with('=') && text.contains('?')),
+        Fragment::Value(Printed { text, is_component, .. }) => {
+            starts_in_one || (!is_component && text.ends_with('=') && text.contains('?'))
+        }
     }
 }
 
@@ -186,11 +172,9 @@ pub(super) fn leaves(parts: &[Fragment]) -> Vec<Fragment> {
     let mut leaves = Vec::with_capacity(parts.len());
     for part in parts {
         match part {
-            Fragment::Value(Printed {
-                parts: Some(inner),
-                is_component: false,
-                ..
-            }) => leaves.extend_from_slice(inner),
+            Fragment::Value(Printed { parts: Some(inner), is_component: false, .. }) => {
+                leaves.extend_from_slice(inner)
+            }
             other => leaves.push(other.clone()),
         }
     }
@@ -245,9 +229,7 @@ pub(super) fn url_decode(text: &str) -> Option<String> {
     let mut parts = text.split('%');
     let mut bytes = parts.next()?.as_bytes().to_vec();
     for part in parts {
-        let byte = part
-            .get(..2)
-            .and_then(|hex| u8::from_str_radix(hex, 16).ok());
+        let byte = part.get(..2).and_then(|hex| u8::from_str_radix(hex, 16).ok());
         bytes.push(byte.unwrap_or(b'%'));
         bytes.extend(part.bytes().skip(byte.map_or(0, |_| 2)));
     }

@@ -44,17 +44,10 @@ impl Template {
         })??;
         let asks_record = |e: &&Expression| !e.happened().is_empty() || !e.audiences().is_empty();
         if let Some(call) = read.expressions().find(asks_record) {
-            let name = if call.happened().is_empty() {
-                "in_audience"
-            } else {
-                "happened"
-            };
+            let name = if call.happened().is_empty() { "in_audience" } else { "happened" };
             let why =
                 format!("calls `{name}`, which only a journey can use; pass its result in `with`");
-            return Err(placed(
-                source,
-                (source.find(&call.source).unwrap_or(0), why),
-            ));
+            return Err(placed(source, (source.find(&call.source).unwrap_or(0), why)));
         }
         match read.merge_tag {
             Some(refused) => Err(*refused),
@@ -105,10 +98,7 @@ impl Template {
     /// they are sent as written.
     pub(crate) fn read_for_receiver(source: &str) -> Option<Template> {
         let is_liquid = |span: Span<'_>| {
-            span.text
-                .split("{%")
-                .skip(1)
-                .any(liquid::resembles_tag_name)
+            span.text.split("{%").skip(1).any(liquid::resembles_tag_name)
                 || span.braces.is_some_and(|inner| inner.starts_with('-'))
         };
         if !has_tags(source) || spans(source).any(is_liquid) {
@@ -125,10 +115,7 @@ impl Template {
         }?;
         Some((
             format!("`{}` is sent as written", crate::problem::short(tag)),
-            format!(
-                "check that your relay replaces it, or write {}",
-                foreign::alternative(tag)
-            ),
+            format!("check that your relay replaces it, or write {}", foreign::alternative(tag)),
         ))
     }
 
@@ -140,9 +127,7 @@ impl Template {
         if !self.needs_liquid || self.source.contains("{%") {
             return None;
         }
-        let inner = spans(&self.source)
-            .filter_map(|span| span.braces)
-            .find(is_ambiguous)?;
+        let inner = spans(&self.source).filter_map(|span| span.braces).find(is_ambiguous)?;
         let value = crate::problem::short(inner[1..].trim());
         Some((
             format!(
@@ -160,10 +145,7 @@ pub fn has_tags(source: &str) -> bool {
     let last_end = source.rfind("%}");
     spans(source).any(|span| {
         let trimmed = span.braces.and_then(|inner| inner.strip_prefix('-'));
-        let mut starts = span
-            .text
-            .match_indices("{%")
-            .map(|(at, _)| span.at + at + 2);
+        let mut starts = span.text.match_indices("{%").map(|(at, _)| span.at + at + 2);
         // A tag with a mistyped end counts too, but `{%22a%22:1}` in a URL does not.
         starts.any(|at| last_end >= Some(at) || liquid::starts_with_tag_name(&source[at..]))
             || trimmed.is_some_and(|rest| rest.starts_with(char::is_whitespace))
@@ -188,9 +170,7 @@ fn spans(source: &str) -> impl Iterator<Item = Span<'_>> {
         Span { at, text, braces }
     };
     std::iter::successors(Some(span(0)), move |last| {
-        Some(span(
-            last.at + last.text.len() + last.braces?.len() + "{{}}".len(),
-        ))
+        Some(span(last.at + last.text.len() + last.braces?.len() + "{{}}".len()))
     })
 }
 
@@ -204,32 +184,20 @@ fn pieces(source: &str) -> Result<Vec<Piece>, Refused> {
             pieces.push(Piece::Text(text.to_owned()));
         }
         if let Some(inner) = braces.map(str::trim) {
-            let refuse = |why| {
-                unplaced(&format!(
-                    "`{{{{ {} }}}}` {why}",
-                    crate::problem::short(inner)
-                ))
-            };
-            pieces.push(Piece::Value(Box::new(
-                Placeholder::read(inner).map_err(refuse)?,
-            )));
+            let refuse =
+                |why| unplaced(&format!("`{{{{ {} }}}}` {why}", crate::problem::short(inner)));
+            pieces.push(Piece::Value(Box::new(Placeholder::read(inner).map_err(refuse)?)));
         }
     }
     Ok(pieces)
 }
 
 fn unplaced(message: &str) -> Refused {
-    Refused {
-        message: message.to_owned(),
-        place: None,
-    }
+    Refused { message: message.to_owned(), place: None }
 }
 
 fn placed(source: &str, (at, message): liquid::Mistake) -> Refused {
     let mut lines = source[..at].rsplit('\n');
     let column = lines.next().unwrap_or_default().chars().count() + 1;
-    Refused {
-        message,
-        place: Some((lines.count() as u32 + 1, column as u32)),
-    }
+    Refused { message, place: Some((lines.count() as u32 + 1, column as u32)) }
 }

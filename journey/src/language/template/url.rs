@@ -6,13 +6,8 @@ use std::fmt::Write as _;
 /// The schemes allowed in a link whose scheme comes from data.
 const LINK_SCHEMES: [&str; 5] = ["https", "http", "mailto", "tel", "sms"];
 /// Further prefixes that an image's URL may have.
-const IMAGE_PREFIXES: [&str; 5] = [
-    "cid:",
-    "data:image/png",
-    "data:image/gif",
-    "data:image/jpeg",
-    "data:image/webp",
-];
+const IMAGE_PREFIXES: [&str; 5] =
+    ["cid:", "data:image/png", "data:image/gif", "data:image/jpeg", "data:image/webp"];
 /// Schemes that can run code. Values must not be inserted into such URLs.
 const SCRIPT_SCHEMES: [&str; 3] = ["javascript", "vbscript", "data"];
 
@@ -20,9 +15,7 @@ const SCRIPT_SCHEMES: [&str; 3] = ["javascript", "vbscript", "data"];
 pub fn split_scheme(url: &str) -> Option<(String, &str)> {
     let (scheme, rest) = url.trim_start().split_once(':')?;
     let valid = scheme.starts_with(|c: char| c.is_ascii_alphabetic())
-        && scheme
-            .chars()
-            .all(|c| c.is_ascii_alphanumeric() || "+-.".contains(c));
+        && scheme.chars().all(|c| c.is_ascii_alphanumeric() || "+-.".contains(c));
     valid.then(|| (scheme.to_ascii_lowercase(), rest))
 }
 

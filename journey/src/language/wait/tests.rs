@@ -8,10 +8,7 @@ use std::collections::BTreeMap;
 
 fn due(kind: WaitKind, from: &str) -> String {
     let customer = Customer {
-        key: Identifier {
-            name: "id".to_owned(),
-            value: "1".to_owned(),
-        },
+        key: Identifier { name: "id".to_owned(), value: "1".to_owned() },
         identifiers: vec![],
         attributes: BTreeMap::from([(
             "birthday".to_owned(),
@@ -31,17 +28,8 @@ fn due(kind: WaitKind, from: &str) -> String {
         activity: Default::default(),
     };
     let from = Time::parse(from).unwrap();
-    let scope = Scope {
-        signal: None,
-        customer: &customer,
-        execution: None,
-        now: from,
-    };
-    let wait = Wait {
-        source: String::new(),
-        kind,
-        local: Local::default(),
-    };
+    let scope = Scope { signal: None, customer: &customer, execution: None, now: from };
+    let wait = Wait { source: String::new(), kind, local: Local::default() };
     match wait.due(from, &Base::default(), &scope) {
         Ok(time) => time.to_string(),
         Err(Miss::Unknown(paths)) => format!("unknown {}", paths.join(", ")),
@@ -92,32 +80,12 @@ fn calendar_spans_follow_the_zone() {
     };
     // Clocks go from 02:00 to 03:00 on 2026-03-29, and back from 03:00 to 02:00 on 2026-10-25.
     let cases = [
+        (days(1, None), "2026-03-28T11:00:00Z", "2026-03-29T10:00:00Z"),
+        (days(1, None), "2026-03-28T01:30:00Z", "2026-03-29T01:00:00Z"),
+        (days(1, None), "2026-10-24T00:30:00Z", "2026-10-25T00:30:00Z"),
+        (days(0, Some((9, 0))), "2026-07-01T20:00:00Z", "2026-07-01T07:00:00Z"),
         (
-            days(1, None),
-            "2026-03-28T11:00:00Z",
-            "2026-03-29T10:00:00Z",
-        ),
-        (
-            days(1, None),
-            "2026-03-28T01:30:00Z",
-            "2026-03-29T01:00:00Z",
-        ),
-        (
-            days(1, None),
-            "2026-10-24T00:30:00Z",
-            "2026-10-25T00:30:00Z",
-        ),
-        (
-            days(0, Some((9, 0))),
-            "2026-07-01T20:00:00Z",
-            "2026-07-01T07:00:00Z",
-        ),
-        (
-            WaitKind::Calendar {
-                span: jiff::Span::new().months(1),
-                at: None,
-                zone: amsterdam(),
-            },
+            WaitKind::Calendar { span: jiff::Span::new().months(1), at: None, zone: amsterdam() },
             "2026-01-31T11:00:00Z",
             "2026-02-28T11:00:00Z",
         ),
@@ -142,30 +110,19 @@ fn fields_dates_and_business_hours() {
             from: civil::time(9, 0, 0, 0),
             to: civil::time(17, 0, 0, 0),
             weekdays: [true, true, true, true, true, false, false],
-            holidays: holidays
-                .iter()
-                .map(|(y, m, d)| civil::date(*y, *m, *d))
-                .collect(),
+            holidays: holidays.iter().map(|(y, m, d)| civil::date(*y, *m, *d)).collect(),
             zone: amsterdam(),
         },
     };
     let cases = [
-        (
-            field("customer.birthday", "-3d", None),
-            "2026-01-01T00:00:00Z",
-            "2026-04-27T22:00:00Z",
-        ),
+        (field("customer.birthday", "-3d", None), "2026-01-01T00:00:00Z", "2026-04-27T22:00:00Z"),
         (
             field("customer.birthday", "-3d", Some(9)),
             "2026-01-01T00:00:00Z",
             "2026-04-28T07:00:00Z",
         ),
         // A time without an offset is local to the zone, and keeps its time of day.
-        (
-            field("'2026-01-07T18:30'", "-1h", None),
-            "2026-01-01T00:00:00Z",
-            "2026-01-07T16:30:00Z",
-        ),
+        (field("'2026-01-07T18:30'", "-1h", None), "2026-01-01T00:00:00Z", "2026-01-07T16:30:00Z"),
         (
             field("'2026-07-07 18:30:00.5'", "0s", None),
             "2026-01-01T00:00:00Z",
@@ -197,47 +154,19 @@ fn fields_dates_and_business_hours() {
             "`'2026-01-07T18:30[Mars/Base]'` is not a valid time; expected a time like 2026-03-01T09:00:00Z or a date like \
              2026-03-01, found `2026-01-07T18:30[Mars/Base]`",
         ),
-        (
-            field("customer.wedding", "0s", None),
-            "2026-01-01T00:00:00Z",
-            "unknown customer.wedding",
-        ),
+        (field("customer.wedding", "0s", None), "2026-01-01T00:00:00Z", "unknown customer.wedding"),
         (
             field("timestamp(\"2026-06-01T12:00:00+02:00\")", "1h", None),
             "2026-01-01T00:00:00Z",
             "2026-06-01T11:00:00Z",
         ),
         // Two business hours after Friday 16:00 local time is Monday 10:00.
-        (
-            hours(2, &[]),
-            "2026-11-20T15:00:00Z",
-            "2026-11-23T09:00:00Z",
-        ),
-        (
-            hours(1, &[]),
-            "2026-11-20T15:00:00Z",
-            "2026-11-20T16:00:00Z",
-        ),
-        (
-            hours(1, &[]),
-            "2026-11-21T15:00:00Z",
-            "2026-11-23T09:00:00Z",
-        ),
-        (
-            hours(1, &[(2026, 11, 23)]),
-            "2026-11-21T15:00:00Z",
-            "2026-11-24T09:00:00Z",
-        ),
-        (
-            hours(16, &[]),
-            "2026-11-16T05:00:00Z",
-            "2026-11-17T16:00:00Z",
-        ),
-        (
-            WaitKind::Point(Time(0)),
-            "2026-11-16T05:00:00Z",
-            "1970-01-01T00:00:00Z",
-        ),
+        (hours(2, &[]), "2026-11-20T15:00:00Z", "2026-11-23T09:00:00Z"),
+        (hours(1, &[]), "2026-11-20T15:00:00Z", "2026-11-20T16:00:00Z"),
+        (hours(1, &[]), "2026-11-21T15:00:00Z", "2026-11-23T09:00:00Z"),
+        (hours(1, &[(2026, 11, 23)]), "2026-11-21T15:00:00Z", "2026-11-24T09:00:00Z"),
+        (hours(16, &[]), "2026-11-16T05:00:00Z", "2026-11-17T16:00:00Z"),
+        (WaitKind::Point(Time(0)), "2026-11-16T05:00:00Z", "1970-01-01T00:00:00Z"),
     ];
     for (kind, from, expected) in cases {
         let name = format!("{kind:?} from {from}");

@@ -21,9 +21,7 @@ pub fn exact(text: &str) -> Result<Span, String> {
     let mut total: i64 = 0;
     let mut last = i64::MAX;
     while !rest.is_empty() || last == i64::MAX {
-        let digits = rest
-            .find(|c: char| !c.is_ascii_digit())
-            .unwrap_or(rest.len());
+        let digits = rest.find(|c: char| !c.is_ascii_digit()).unwrap_or(rest.len());
         if digits == 0 {
             return Err(refuse("a number is missing"));
         }
@@ -79,9 +77,7 @@ pub fn length(text: &str) -> Result<Span, String> {
             .find(|c: char| !c.is_ascii_digit() && c != '.')
             .ok_or_else(|| refuse("the unit is missing"))?;
         let (digits, after) = rest.split_at(number);
-        let unit = after
-            .find(|c: char| c.is_ascii_digit() || c == '.')
-            .unwrap_or(after.len());
+        let unit = after.find(|c: char| c.is_ascii_digit() || c == '.').unwrap_or(after.len());
         let (unit, after) = after.split_at(unit);
         let each: i128 = match unit {
             "ns" => 1,
@@ -110,9 +106,7 @@ pub fn length(text: &str) -> Result<Span, String> {
             "" => Some(0),
             digits => digits.parse::<i128>().ok(),
         };
-        let whole = read(whole)
-            .and_then(|n| n.checked_mul(each))
-            .ok_or_else(too_long)?;
+        let whole = read(whole).and_then(|n| n.checked_mul(each)).ok_or_else(too_long)?;
         // More than 18 decimal places are finer than a microsecond, whatever the unit.
         let scale = u32::try_from(decimals.len())
             .ok()
@@ -166,15 +160,9 @@ mod tests {
             ("1.2.3s", Err("two decimal points")),
             ("1ns", Err("finer than a microsecond")),
             ("0.0000001s", Err("finer than a microsecond")),
-            (
-                "0.0000000000000000000000001s",
-                Err("finer than a microsecond"),
-            ),
+            ("0.0000000000000000000000001s", Err("finer than a microsecond")),
             ("9999999999999999.5h", Err("longer than a thousand years")),
-            (
-                "99999999999999999999999999999999999999999ms",
-                Err("longer than a thousand years"),
-            ),
+            ("99999999999999999999999999999999999999999ms", Err("longer than a thousand years")),
         ];
         for (text, expected) in cases {
             match (length(text), expected) {

@@ -37,11 +37,7 @@ pub(super) fn read(
     json: &[u8],
     texts: &mut [String],
 ) -> Result<(), serde_json::Error> {
-    let root = Level {
-        fields,
-        path: None,
-        texts,
-    };
+    let root = Level { fields, path: None, texts };
     // Validating the text once is cheaper than validating each key and value.
     let json = std::str::from_utf8(json).map_err(serde_json::Error::custom)?;
     root.deserialize(&mut serde_json::Deserializer::from_str(json))
@@ -115,11 +111,7 @@ impl<'de> Visitor<'de> for Level<'_> {
                 map.next_value::<IgnoredAny>()?;
                 continue;
             }
-            map.next_value_seed(Level {
-                fields,
-                path,
-                texts: self.texts,
-            })?;
+            map.next_value_seed(Level { fields, path, texts: self.texts })?;
         }
         Ok(())
     }
@@ -174,32 +166,14 @@ mod tests {
 
     #[test]
     fn reading_json_directly_gives_the_same_fields_as_parsing_it() {
-        let names = [
-            "a",
-            "ab",
-            "item",
-            "item.sku",
-            "item.size.eu",
-            "x.y",
-            "é\"",
-            "list",
-        ];
+        let names = ["a", "ab", "item", "item.sku", "item.size.eu", "x.y", "é\"", "list"];
         let fields: Vec<(usize, String)> =
             names.map(String::from).into_iter().enumerate().collect();
         for (json, expected) in [
             (r#"{"a":20.0,"ab":"1,5","b":{"a":3}}"#, "20|1,5||||||"),
-            (
-                r#"{"item":{"sku":7,"size":{"eu":4.5e1}},"x.y":true}"#,
-                "|||7|45|true||",
-            ),
-            (
-                r#"{"item":"plain","x":{"y":-3},"\u00e9\"":"\n"}"#,
-                "||plain|||-3|\n|",
-            ),
-            (
-                r#"{"a":1,"a":null,"list":[{"a":2}],"item.size":{"eu":1}}"#,
-                "||||1|||",
-            ),
+            (r#"{"item":{"sku":7,"size":{"eu":4.5e1}},"x.y":true}"#, "|||7|45|true||"),
+            (r#"{"item":"plain","x":{"y":-3},"\u00e9\"":"\n"}"#, "||plain|||-3|\n|"),
+            (r#"{"a":1,"a":null,"list":[{"a":2}],"item.size":{"eu":1}}"#, "||||1|||"),
         ] {
             let mut texts = vec![String::new(); names.len()];
             read(&fields, json.as_bytes(), &mut texts).expect(json);

@@ -27,11 +27,7 @@ impl Durations {
     /// The mean duration in seconds, or `None` if empty.
     pub fn mean(&self) -> Option<f64> {
         let count = self.all.len();
-        if count == 0 {
-            None
-        } else {
-            Some(self.sum() / count as f64)
-        }
+        if count == 0 { None } else { Some(self.sum() / count as f64) }
     }
 
     /// The median in seconds, or `None` if empty.

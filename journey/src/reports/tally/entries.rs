@@ -45,11 +45,7 @@ impl<D: Distribution> Tally<D> {
 
     /// Counts an entry refused during the hold that began at this catalog position.
     pub fn count_refused(&mut self, workspace: &str, journey: &str, hold: u64) {
-        self.entries(workspace, journey).merge(&EntryTally {
-            waiting: 0,
-            hold,
-            refused: 1,
-        });
+        self.entries(workspace, journey).merge(&EntryTally { waiting: 0, hold, refused: 1 });
     }
 
     fn entries(&mut self, workspace: &str, journey: &str) -> &mut EntryTally {

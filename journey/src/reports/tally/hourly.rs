@@ -100,17 +100,11 @@ impl Occurrence {
                 EventKind::Ended { outcome, .. } => {
                     let converted = outcome.as_deref() == Some(CONVERTED);
                     (
-                        if by_event_time {
-                            event.occurred
-                        } else {
-                            event.at
-                        },
+                        if by_event_time { event.occurred } else { event.at },
                         Kind::Exited { converted },
                     )
                 }
-                EventKind::Settled {
-                    action, outcome, ..
-                } => {
+                EventKind::Settled { action, outcome, .. } => {
                     let action = action_numbered(*action, before, events)?;
                     let email = action.kind.goes_to(Destination::Relay);
                     let kind = match outcome {

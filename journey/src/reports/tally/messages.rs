@@ -143,10 +143,7 @@ impl Engagement {
         }
         let version = u32::try_from(*version).ok()?;
         let compiled = catalog.version(journey, version)?;
-        if !action_at(&compiled, place)?
-            .kind
-            .goes_to(Destination::Relay)
-        {
+        if !action_at(&compiled, place)?.kind.goes_to(Destination::Relay) {
             return None;
         }
         let mut change = Activity::default();
@@ -209,10 +206,7 @@ impl<D: Distribution> Tally<D> {
             let version = earlier.map_or(standing.version, |e| e.version_of(action));
             let journey = self.of(workspace, standing.journey, version);
             let counts = journey.messages.entry(action.place.clone()).or_default();
-            if let EventKind::Settled {
-                outcome, attempt, ..
-            } = &event.what
-            {
+            if let EventKind::Settled { outcome, attempt, .. } = &event.what {
                 counts.settle(
                     outcome,
                     *attempt == 0 || (manual_skips && skips_action(events, *number)),

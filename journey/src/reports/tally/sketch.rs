@@ -130,11 +130,7 @@ mod tests {
                 let exact = exact.quantile(share).unwrap_or_default();
                 assert_eq!(sketch.quantile(share), exact, "{share} of {count}");
             }
-            assert_eq!(
-                sketch.median(),
-                exact.median().unwrap_or_default(),
-                "{count}"
-            );
+            assert_eq!(sketch.median(), exact.median().unwrap_or_default(), "{count}");
         }
     }
 

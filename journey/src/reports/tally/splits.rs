@@ -59,11 +59,9 @@ impl<D: Distribution> Tally<D> {
                     group.targeted += u64::from(assigned.target.is_some());
                     joined.push(assigned);
                 }
-                EventKind::Credited {
-                    split,
-                    group,
-                    version,
-                } => (self.group(workspace, journey, (*version, split, group))).goals += 1,
+                EventKind::Credited { split, group, version } => {
+                    (self.group(workspace, journey, (*version, split, group))).goals += 1
+                }
                 EventKind::GoalReached { within: true, .. } => {
                     let all = earlier.iter().chain(joined.iter().copied());
                     for assigned in all.filter(|a| a.target.is_none() && !a.credited) {

@@ -87,8 +87,7 @@ impl Simulation<'_> {
             keys.filter(|key| *key == audience.key()).count() as u64
         };
         let all = self.audiences().all().iter();
-        all.map(|saved| (saved.audience.name.clone(), count(&saved.audience)))
-            .collect()
+        all.map(|saved| (saved.audience.name.clone(), count(&saved.audience))).collect()
     }
 
     /// The internal signals for audience joins, leaves and date entries so far, in order.

@@ -30,10 +30,7 @@ pub(super) struct Journeys {
 impl Catalog for Journeys {
     fn live(&self, journey: &str) -> Option<(u32, Arc<Compiled>)> {
         let versions = self.by_name.get(journey)?;
-        Some((
-            u32::try_from(versions.len()).ok()?,
-            versions.last()?.clone(),
-        ))
+        Some((u32::try_from(versions.len()).ok()?, versions.last()?.clone()))
     }
 
     fn version(&self, journey: &str, version: u32) -> Option<Arc<Compiled>> {
@@ -122,12 +119,7 @@ impl Journeys {
         self.position += 1;
         let mut all = self.audiences.all().to_vec();
         all.retain(|saved| saved.audience.name != audience.name);
-        all.push(Saved {
-            audience,
-            revision: self.position,
-            at,
-            is_heard: false,
-        });
+        all.push(Saved { audience, revision: self.position, at, is_heard: false });
         self.index_audiences(all);
     }
 

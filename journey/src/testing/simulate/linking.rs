@@ -31,10 +31,7 @@ impl Simulation<'_> {
     pub fn key_for(&self, sent: &[Identifier]) -> Result<Option<Identifier>, String> {
         let route = self.identity().map(|settings| settings.route(sent));
         let route = route.transpose()?.flatten();
-        let start = route
-            .as_ref()
-            .map_or(sent, |route| &route.identifiers)
-            .first();
+        let start = route.as_ref().map_or(sent, |route| &route.identifiers).first();
         Ok(start.map(|start| self.key_of(start).clone()))
     }
 
@@ -49,9 +46,7 @@ impl Simulation<'_> {
         self.reach(None);
         let (_, conflicts) = self.link_route(&route, None);
         self.deliver();
-        conflicts
-            .first()
-            .map_or(Ok(()), |conflict| Err(conflict.note()))
+        conflicts.first().map_or(Ok(()), |conflict| Err(conflict.note()))
     }
 
     /// Merges two customers, as `sojourn customer merge FROM --into INTO` does.
@@ -87,9 +82,8 @@ impl Simulation<'_> {
         detached.forgotten = self.record(identifier).highest_run();
         self.audiences().begin(&mut detached);
         if Feature::WholeHistory.is_available_at(self.level) {
-            let leaving = self
-                .records_of(&detached)
-                .flat_map(|record| record.activity.signals.keys());
+            let leaving =
+                self.records_of(&detached).flat_map(|record| record.activity.signals.keys());
             let types = Vec::from_iter(leaving.cloned());
             customer.activity.forget(&types);
             self.recount(&mut customer, &types);
@@ -111,20 +105,16 @@ impl Simulation<'_> {
     /// types, from the records that still belong to them.
     fn recount(&self, customer: &mut Customer, types: &[String]) {
         for record in self.records_of(&customer.clone()) {
-            for (kind, seen) in record
-                .activity
-                .signals
-                .iter()
-                .filter(|(kind, _)| types.contains(kind))
+            for (kind, seen) in
+                record.activity.signals.iter().filter(|(kind, _)| types.contains(kind))
             {
                 customer.activity.record(kind, *seen);
             }
         }
         *customer = self.with_activity(customer);
         let (audiences, now) = (self.audiences(), self.now());
-        let mut fill = audiences.refill(customer, now, |measure| {
-            types.contains(&measure.signal_type)
-        });
+        let mut fill =
+            audiences.refill(customer, now, |measure| types.contains(&measure.signal_type));
         self.collect(customer, &mut fill);
         audiences.recount(customer, fill);
     }
@@ -157,9 +147,7 @@ impl Simulation<'_> {
         route: &Route,
         signal: Option<&Signal>,
     ) -> (Identifier, Vec<Conflict>) {
-        let mut key = self
-            .key_of(route.identifiers.first().unwrap_or(&route.first))
-            .clone();
+        let mut key = self.key_of(route.identifiers.first().unwrap_or(&route.first)).clone();
         let mut conflicts = Vec::new();
         for connecting in &route.identifiers {
             let other = self.key_of(connecting).clone();
@@ -228,10 +216,9 @@ impl Simulation<'_> {
                     id: signal.id.clone(),
                     kind: signal.kind.clone(),
                 },
-                None => LinkCause::Manual(By {
-                    actor: "simulation".to_owned(),
-                    reason: String::new(),
-                }),
+                None => {
+                    LinkCause::Manual(By { actor: "simulation".to_owned(), reason: String::new() })
+                }
             },
         };
         let merge = Merge {

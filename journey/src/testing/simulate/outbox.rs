@@ -50,10 +50,7 @@ pub(super) struct Outbox {
 
 impl Outbox {
     pub(super) fn clear(&mut self) {
-        *self = Outbox {
-            policy: std::mem::take(&mut self.policy),
-            ..Outbox::default()
-        };
+        *self = Outbox { policy: std::mem::take(&mut self.policy), ..Outbox::default() };
     }
 
     /// Returns a skip verdict if the customer is not subscribed to the topic. If merged records
@@ -62,17 +59,15 @@ impl Outbox {
         let choice = |key: &Identifier| self.topics.get(&(key.clone(), topic.to_owned())).copied();
         let chosen = customer.owned().filter_map(choice).min();
         let is_opt_in = self.policy.topic(topic).is_some_and(Topic::is_opt_in);
-        (!chosen.unwrap_or(!is_opt_in)).then(|| Verdict::Skip {
-            why: skip_reason(topic, chosen.is_some()),
-        })
+        (!chosen.unwrap_or(!is_opt_in))
+            .then(|| Verdict::Skip { why: skip_reason(topic, chosen.is_some()) })
     }
 
     fn judge(&self, customer: &Customer, channel: &str, position: Position, now: Time) -> Verdict {
         let sent = customer.owned().filter_map(|key| self.sent.get(key));
         let sent: Vec<(String, Time)> = sent.flatten().cloned().collect();
         let zone = reading::customer_zone(customer);
-        self.policy
-            .judge(channel, &sent, position, now, zone.as_ref())
+        self.policy.judge(channel, &sent, position, now, zone.as_ref())
     }
 }
 
@@ -111,9 +106,7 @@ impl Simulation<'_> {
             if subscribed && identifier != key {
                 outbox.topics.remove(&(identifier, topic.to_owned()));
             } else {
-                outbox
-                    .topics
-                    .insert((identifier, topic.to_owned()), subscribed);
+                outbox.topics.insert((identifier, topic.to_owned()), subscribed);
             }
         }
         Ok(())
@@ -180,11 +173,7 @@ impl Simulation<'_> {
                     outbox.messages.push((*message).clone());
                     if message.withdrawn.is_none() && message.audience != Audience::Staff {
                         let name = channel(&message.action).unwrap_or_default().to_owned();
-                        outbox
-                            .sent
-                            .entry(customer.clone())
-                            .or_default()
-                            .push((name, message.at));
+                        outbox.sent.entry(customer.clone()).or_default().push((name, message.at));
                     }
                     let detail = SIMULATED.to_owned();
                     match message.withdrawn {
@@ -193,9 +182,7 @@ impl Simulation<'_> {
                             (key, message.number, AttemptResult::Done { detail })
                         }
                         None => {
-                            outbox
-                                .unanswered
-                                .insert((message.execution, message.number));
+                            outbox.unanswered.insert((message.execution, message.number));
                             continue;
                         }
                     }
@@ -225,20 +212,16 @@ impl Simulation<'_> {
                 if outbox.unanswered.contains(&id) {
                     continue;
                 }
-                let Screened {
-                    audience,
-                    standing,
-                    readdressed,
-                } = screen.of(owed);
+                let Screened { audience, standing, readdressed } = screen.of(owed);
                 let to = readdressed.unwrap_or_else(|| owed.action.to.clone());
                 let is_email = owed.action.kind.goes_to(Destination::Relay);
                 let verdict = match standing {
                     Standing::Withdrawn(why) => Verdict::Skip { why },
                     Standing::Paused(_) | Standing::Queued => continue,
                     Standing::Wanted if owed.next > Some(now) => continue,
-                    Standing::Wanted if is_email && !to.contains('@') => Verdict::Skip {
-                        why: "the recipient is not an email address".to_owned(),
-                    },
+                    Standing::Wanted if is_email && !to.contains('@') => {
+                        Verdict::Skip { why: "the recipient is not an email address".to_owned() }
+                    }
                     Standing::Wanted if audience != Audience::Customer => Verdict::Send,
                     Standing::Wanted => screen
                         .topic(owed, &outbox.policy)
@@ -253,16 +236,10 @@ impl Simulation<'_> {
                 let defer =
                     |next, result| Delivery::Defer(Key::of(execution), owed.number, next, result);
                 let withdrawn = match verdict {
-                    Verdict::Wait {
-                        until: next,
-                        why: error,
-                    } => {
+                    Verdict::Wait { until: next, why: error } => {
                         return Some(defer(next, AttemptResult::Deferred { error, next }));
                     }
-                    Verdict::Postpone {
-                        until: next,
-                        why: reason,
-                    } => {
+                    Verdict::Postpone { until: next, why: reason } => {
                         return Some(defer(next, AttemptResult::Postponed { reason, next }));
                     }
                     Verdict::Skip { why } => Some(why),
@@ -272,10 +249,7 @@ impl Simulation<'_> {
                     execution: id.0,
                     number: owed.number,
                     at: now,
-                    action: Action {
-                        to,
-                        ..owed.action.clone()
-                    },
+                    action: Action { to, ..owed.action.clone() },
                     audience,
                     withdrawn,
                 };

@@ -21,9 +21,7 @@ impl Simulation<'_> {
         if discard_entries {
             pause.discarded = pause.position;
         }
-        let running = self
-            .executions()
-            .filter(|e| e.journey == journey && !e.is_ended());
+        let running = self.executions().filter(|e| e.journey == journey && !e.is_ended());
         for key in Vec::from_iter(running.map(Key::of)) {
             // This cannot fail, because only commands can be refused.
             let _ = self.input(&key.customer, Input::Release(&key.slot()));
@@ -39,9 +37,7 @@ impl Simulation<'_> {
         while self
             .customer(key)
             .is_some_and(|c| can_release(&self.journeys, c, journey, self.unsettled(key)))
-            && self
-                .turn(key, Input::Release(&entries), Moment::now(self.now()))
-                .is_ok()
+            && self.turn(key, Input::Release(&entries), Moment::now(self.now())).is_ok()
         {
             self.settle(key);
         }

@@ -45,9 +45,7 @@ impl Simulation<'_> {
         customer: &'a Customer,
     ) -> impl Iterator<Item = &'a SimulatedCustomer> {
         let reads_merged = Feature::WholeHistory.is_available_at(self.level);
-        let keys = customer
-            .owned()
-            .filter(move |key| reads_merged || **key == customer.key);
+        let keys = customer.owned().filter(move |key| reads_merged || **key == customer.key);
         keys.filter_map(|key| self.customers.get(key))
     }
 
@@ -67,17 +65,11 @@ impl Simulation<'_> {
     }
 
     pub(super) fn summary(&self, customer: &Customer) -> Activity {
-        let mut summary = Summary::new(
-            self.journeys.watchers.clone(),
-            &customer.activity,
-            self.level,
-        );
+        let mut summary =
+            Summary::new(self.journeys.watchers.clone(), &customer.activity, self.level);
         self.collect(customer, &mut summary);
         // Without timelines, only the first and last times are kept.
-        for (kind, seen) in self
-            .records_of(customer)
-            .flat_map(|record| &record.activity.signals)
-        {
+        for (kind, seen) in self.records_of(customer).flat_map(|record| &record.activity.signals) {
             summary.add(kind, seen.first, None);
             summary.add(kind, seen.last, None);
         }

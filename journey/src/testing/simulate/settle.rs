@@ -38,12 +38,7 @@ impl Simulation<'_> {
             let (key, mut before) = (Key::of(after), self.store(after));
             for event in &part.events {
                 if let Some(watcher) = &mut self.watcher {
-                    watcher(Happened {
-                        key: &key,
-                        before: before.as_deref(),
-                        event,
-                        input,
-                    });
+                    watcher(Happened { key: &key, before: before.as_deref(), event, input });
                     match &mut before {
                         Some(state) => evolve(Arc::make_mut(state), event),
                         None => before = Execution::begin(event).map(Arc::new),
@@ -146,9 +141,7 @@ impl Simulation<'_> {
         {
             return Some(AttemptResult::Failed { error });
         }
-        let skipped = || AttemptResult::Skipped {
-            reason: SIMULATED.to_owned(),
-        };
+        let skipped = || AttemptResult::Skipped { reason: SIMULATED.to_owned() };
         let waits = recorded.action.awaited.is_some() || self.is_for_outbox(&recorded.action);
         (!waits).then(skipped)
     }

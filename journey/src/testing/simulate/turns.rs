@@ -32,11 +32,7 @@ impl Simulation<'_> {
     /// Processes the signals that were queued for this customer while a journey was paused, if they
     /// can now run.
     pub(super) fn release_queues(&mut self, key: &Identifier) {
-        for journey in self
-            .customer(key)
-            .map(|c| c.queued_journeys())
-            .unwrap_or_default()
-        {
+        for journey in self.customer(key).map(|c| c.queued_journeys()).unwrap_or_default() {
             self.release_entries(key, &journey);
         }
     }
@@ -58,9 +54,8 @@ impl Simulation<'_> {
                     input = Input::Signal(Delivery::of(notice));
                 }
                 let waited = turn.waited().cloned();
-                let asked = waited
-                    .as_ref()
-                    .map_or(input, |signal| Input::Signal(Delivery::of(signal)));
+                let asked =
+                    waited.as_ref().map_or(input, |signal| Input::Signal(Delivery::of(signal)));
                 self.assign_chosen(&mut turn.changes.customer);
                 while let Some(question) = turn.next_question() {
                     touched.extend(question.touched.then(|| question.execution.clone()));

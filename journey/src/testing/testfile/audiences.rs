@@ -114,11 +114,7 @@ impl TestRun<'_> {
         expected.sort_unstable();
         let found = self.memberships(step)?;
         Ok((expected != found).then(|| {
-            format!(
-                "audiences: expected [{}], found [{}]",
-                expected.join(", "),
-                found.join(", ")
-            )
+            format!("audiences: expected [{}], found [{}]", expected.join(", "), found.join(", "))
         }))
     }
 }

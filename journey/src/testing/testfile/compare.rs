@@ -31,19 +31,11 @@ impl TestRun<'_> {
         };
         let state = self.execution(step, &did.concerned)?;
         if let Some(receipt) = &expect.receipt {
-            differs(
-                "receipt",
-                receipt,
-                did.receipt.as_deref().unwrap_or("no signal"),
-            );
+            differs("receipt", receipt, did.receipt.as_deref().unwrap_or("no signal"));
         }
         let none = "no execution";
         if let Some(stage) = &expect.stage {
-            differs(
-                "stage",
-                stage,
-                state.map_or(none, |s| s.visit.stage.as_str()),
-            );
+            differs("stage", stage, state.map_or(none, |s| s.visit.stage.as_str()));
         }
         if let Some(status) = &expect.status {
             differs("status", status, state.map_or(none, |s| s.status.word()));
@@ -57,9 +49,8 @@ impl TestRun<'_> {
         }
         if let Some(due) = &expect.due {
             let expected = time(due).or_else(|_| span(due).map(|s| self.start.plus(s)))?;
-            let found = state
-                .and_then(next_due)
-                .map_or_else(|| "no timer".to_owned(), |t| t.to_string());
+            let found =
+                state.and_then(next_due).map_or_else(|| "no timer".to_owned(), |t| t.to_string());
             differs("due", &expected.to_string(), &found);
         }
         if let Some(credited) = &expect.credited {
@@ -76,9 +67,8 @@ impl TestRun<'_> {
         wrong.extend(incidents(expect, did, state));
         match (&expect.refused, &did.refused) {
             (Some(part), Some(text)) if text.contains(part.as_str()) => {}
-            (Some(part), Some(text)) => wrong.push(format!(
-                "refused: expected a reason containing `{part}`, found `{text}`"
-            )),
+            (Some(part), Some(text)) => wrong
+                .push(format!("refused: expected a reason containing `{part}`, found `{text}`")),
             (Some(part), None) => wrong.push(format!(
                 "refused: expected a reason containing `{part}`, but it was accepted"
             )),
@@ -109,16 +99,10 @@ impl TestRun<'_> {
                 .iter()
                 .zip(made)
                 .all(|(e, m)| *e == m.action.kind.word() || *e == m.action.place);
-        let found: Vec<String> = made
-            .iter()
-            .map(|m| format!("{} ({})", m.action.kind, m.action.place))
-            .collect();
+        let found: Vec<String> =
+            made.iter().map(|m| format!("{} ({})", m.action.kind, m.action.place)).collect();
         (!same).then(|| {
-            format!(
-                "actions: expected [{}], found [{}]",
-                expected.join(", "),
-                found.join(", ")
-            )
+            format!("actions: expected [{}], found [{}]", expected.join(", "), found.join(", "))
         })
     }
 
@@ -129,9 +113,7 @@ impl TestRun<'_> {
         if let Some((state, customer)) =
             state.and_then(|s| Some((s, self.simulation.customer(&s.customer)?)))
         {
-            let ways = why(&self.version_of(state), state, customer, now)
-                .ways
-                .into_iter();
+            let ways = why(&self.version_of(state), state, customer, now).ways.into_iter();
             for way in ways.filter(|way| past(&way.waits_for, now).is_none()) {
                 kinds.extend(way.waits_for.into_iter().filter_map(|w| match w {
                     Waiting::Signal { kind, .. } | Waiting::Absence { kind, .. } => Some(kind),
@@ -146,17 +128,10 @@ impl TestRun<'_> {
 
     fn waits(&self, expected: &[String], state: Option<&Execution>) -> Option<String> {
         let kinds = self.waited(state);
-        let missing: Vec<&str> = expected
-            .iter()
-            .filter(|e| !kinds.contains(e))
-            .map(String::as_str)
-            .collect();
+        let missing: Vec<&str> =
+            expected.iter().filter(|e| !kinds.contains(e)).map(String::as_str).collect();
         (!missing.is_empty()).then(|| {
-            format!(
-                "waits: expected {}, found [{}]",
-                missing.join(", "),
-                kinds.join(", ")
-            )
+            format!("waits: expected {}, found [{}]", missing.join(", "), kinds.join(", "))
         })
     }
 
@@ -225,9 +200,7 @@ fn incidents(expect: &Expect, did: &Did, state: Option<&Execution>) -> Vec<Strin
         .collect();
     if !all.clone().any(|text| text.contains(part.as_str())) {
         let found = standing.unwrap_or_else(|| "none".to_owned());
-        wrong.push(format!(
-            "incident: expected one containing `{part}`, found `{found}`"
-        ));
+        wrong.push(format!("incident: expected one containing `{part}`, found `{found}`"));
     }
     wrong
 }

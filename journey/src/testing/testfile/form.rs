@@ -41,11 +41,7 @@ impl File {
         let Some(written) = &self.identity else {
             return Ok(None);
         };
-        let Identity {
-            names,
-            shared,
-            ignore,
-        } = &written.value;
+        let Identity { names, shared, ignore } = &written.value;
         let ignored = ignore.iter().map(|text| match text.split_once('=') {
             Some((name, value)) => Identifier::new(name, value),
             None => Err(format!("{text:?} is not NAME=VALUE")),

@@ -45,11 +45,7 @@ impl TestRun<'_> {
         let made = self.simulation.actions()[from..].iter();
         let made: Vec<Json> = made.map(|m| m.action.kind.word().into()).collect();
         found.push(("actions", made.into()));
-        found.extend(
-            expected
-                .into_iter()
-                .flat_map(|e| self.found_messages(e, did)),
-        );
+        found.extend(expected.into_iter().flat_map(|e| self.found_messages(e, did)));
         let waits = self.waited(state);
         if !waits.is_empty() {
             found.push(("waits", waits.into()));
@@ -60,11 +56,9 @@ impl TestRun<'_> {
         if let Some(state) = state {
             let (vars, facts, kept) = named(state, entries, expected);
             let facts = facts.map(|(path, f)| (path, &f.value));
-            for (name, values) in [
-                ("vars", object(vars)),
-                ("facts", object(facts)),
-                ("kept", object(kept)),
-            ] {
+            for (name, values) in
+                [("vars", object(vars)), ("facts", object(facts)), ("kept", object(kept))]
+            {
                 if !values.is_empty() {
                     found.push((name, values.into()));
                 }
@@ -114,30 +108,17 @@ fn named<'a>(
     state: &'a Execution,
     entries: &'a [TrialDecision],
     expected: Option<&'a Expect>,
-) -> (
-    Named<'a, Value>,
-    Named<'a, crate::execution::Fact>,
-    Named<'a, Value>,
-) {
+) -> (Named<'a, Value>, Named<'a, crate::execution::Fact>, Named<'a, Value>) {
     let key = Key::of(state);
     let mine = entries.iter().flat_map(|e| &e.parts);
     let events = mine.filter(|(k, _)| *k == key).flat_map(|(_, e)| e);
     let mut vars: BTreeSet<&String> = events
         .filter_map(|e| match &e.what {
-            EventKind::Variable {
-                name,
-                changed: true,
-                ..
-            } => Some(name),
+            EventKind::Variable { name, changed: true, .. } => Some(name),
             _ => None,
         })
         .collect();
-    vars.extend(
-        expected
-            .and_then(|e| e.vars.as_ref())
-            .into_iter()
-            .flat_map(BTreeMap::keys),
-    );
+    vars.extend(expected.and_then(|e| e.vars.as_ref()).into_iter().flat_map(BTreeMap::keys));
     let facts = expected.and_then(|e| e.facts.as_ref());
     let kept = expected.and_then(|e| e.kept.as_ref());
     (
@@ -171,13 +152,7 @@ fn object<'a>(values: impl Iterator<Item = (&'a String, &'a Value)>) -> Map<Stri
 /// Finds a substring common to all incidents, so that one `incident` expectation matches them all.
 fn common(incidents: &[String]) -> Option<String> {
     let first = incidents.first()?;
-    let parts = [
-        first.as_str(),
-        first.split(": ").next().unwrap_or(first),
-        ": ",
-    ];
-    let part = parts
-        .into_iter()
-        .find(|part| incidents.iter().all(|i| i.contains(part)));
+    let parts = [first.as_str(), first.split(": ").next().unwrap_or(first), ": "];
+    let part = parts.into_iter().find(|part| incidents.iter().all(|i| i.contains(part)));
     part.map(str::to_owned)
 }

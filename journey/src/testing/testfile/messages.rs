@@ -16,11 +16,7 @@ impl TestRun<'_> {
         let wrong = self.lists(expect, did).filter(|list| !agrees(list));
         let failure = |(key, expected, found): List<'_>| {
             let found: Vec<String> = found.into_iter().map(describe).collect();
-            format!(
-                "{key}: expected {}, found [{}]",
-                json!(expected),
-                found.join(", ")
-            )
+            format!("{key}: expected {}, found [{}]", json!(expected), found.join(", "))
         };
         wrong.map(failure).collect()
     }
@@ -30,11 +26,8 @@ impl TestRun<'_> {
     pub(super) fn found_messages(&self, expect: &Expect, did: &Did) -> Fields {
         let field = |list: List<'_>| {
             let places = list.2.iter().map(|message| &message.action.place);
-            let found = if agrees(&list) {
-                json!(list.1)
-            } else {
-                json!(places.collect::<Vec<_>>())
-            };
+            let found =
+                if agrees(&list) { json!(list.1) } else { json!(places.collect::<Vec<_>>()) };
             (list.0, found)
         };
         self.lists(expect, did).map(field).collect()
@@ -43,21 +36,14 @@ impl TestRun<'_> {
     fn lists<'a>(&'a self, expect: &'a Expect, did: &Did) -> impl Iterator<Item = List<'a>> {
         let messages = self.simulation.messages().iter().skip(did.first_message);
         let (sent, withdrawn) = messages.partition(|message| message.withdrawn.is_none());
-        let lists = [
-            ("sent", &expect.sent, sent),
-            ("withdrawn", &expect.withdrawn, withdrawn),
-        ];
+        let lists = [("sent", &expect.sent, sent), ("withdrawn", &expect.withdrawn, withdrawn)];
         (lists.into_iter())
             .filter_map(|(key, expected, found)| Some((key, expected.as_deref()?, found)))
     }
 }
 
 fn agrees((_, expected, found): &List<'_>) -> bool {
-    expected.len() == found.len()
-        && expected
-            .iter()
-            .zip(found)
-            .all(|(e, m)| is_match(e, &m.action))
+    expected.len() == found.len() && expected.iter().zip(found).all(|(e, m)| is_match(e, &m.action))
 }
 
 fn is_match(expected: &ExpectedMessage, found: &Action) -> bool {
@@ -68,12 +54,7 @@ fn is_match(expected: &ExpectedMessage, found: &Action) -> bool {
         ExpectedMessage::Any(text) => {
             is_action(text) || is_subject(text) || is_template(text) || *text == found.to
         }
-        ExpectedMessage::Each {
-            action,
-            subject,
-            template,
-            to,
-        } => {
+        ExpectedMessage::Each { action, subject, template, to } => {
             action.iter().all(is_action)
                 && subject.iter().all(is_subject)
                 && template.iter().all(is_template)
@@ -87,16 +68,9 @@ fn field(action: &Action, name: &str) -> Option<String> {
 }
 
 fn describe(message: &Message) -> String {
-    let Message {
-        action, withdrawn, ..
-    } = message;
+    let Message { action, withdrawn, .. } = message;
     let subject = field(action, "subject").or_else(|| field(action, "template"));
     let subject = subject.map_or_else(String::new, |text| format!(" {text:?}"));
-    let why = withdrawn
-        .as_ref()
-        .map_or_else(String::new, |why| format!("; {why}"));
-    format!(
-        "{}{subject} to {} ({}{why})",
-        action.kind, action.to, action.place
-    )
+    let why = withdrawn.as_ref().map_or_else(String::new, |why| format!("; {why}"));
+    format!("{}{subject} to {} ({}{why})", action.kind, action.to, action.place)
 }

@@ -55,10 +55,7 @@ impl Signals {
     fn named(&mut self, kind: &str) -> (&mut NextSignal, bool) {
         let known = self.0.iter().position(|s| s.kind == kind);
         let at = known.unwrap_or_else(|| {
-            self.0.push(NextSignal {
-                kind: kind.to_owned(),
-                ..NextSignal::default()
-            });
+            self.0.push(NextSignal { kind: kind.to_owned(), ..NextSignal::default() });
             self.0.len() - 1
         });
         (&mut self.0[at], known.is_none())
@@ -127,9 +124,8 @@ impl Signals {
             let [object @ .., field] = path.0.as_slice() else {
                 continue;
             };
-            let built_in = object
-                .first()
-                .is_none_or(|o| RESERVED_APPLICATIONS.contains(&o.as_str()));
+            let built_in =
+                object.first().is_none_or(|o| RESERVED_APPLICATIONS.contains(&o.as_str()));
             if built_in || known.is_some_and(|known| known.value.same(&value)) {
                 continue;
             }
@@ -203,8 +199,7 @@ impl TestRun<'_> {
         signals.replace_internal(self.simulation.audiences(), &self.compiled.entry);
         next.signals = signals.0;
         // A test cannot send a notice or a date signal.
-        next.signals
-            .retain(|s| !crate::notice::is_internal(&s.kind));
+        next.signals.retain(|s| !crate::notice::is_internal(&s.kind));
         Ok(next)
     }
 

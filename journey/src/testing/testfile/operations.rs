@@ -52,9 +52,7 @@ impl TestRun<'_> {
             identity.ok_or_else(|| format!("`{key}` needs `identity` at the top of the file"))?;
         match identifiers(named, &self.compiled, Some(identity))?.as_slice() {
             [one] => Ok(one.clone()),
-            _ => Err(format!(
-                "`{key}` takes one identifier, such as {{ email: ann@example.org }}"
-            )),
+            _ => Err(format!("`{key}` takes one identifier, such as {{ email: ann@example.org }}")),
         }
     }
 

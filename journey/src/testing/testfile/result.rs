@@ -31,9 +31,7 @@ impl TestRun<'_> {
             "done" => match &end.gives {
                 Some(given) => AttemptResult::Completed {
                     detail: text(),
-                    result: given
-                        .value(self.text)
-                        .map_err(|wrong| format!("`gives`: {wrong}"))?,
+                    result: given.value(self.text).map_err(|wrong| format!("`gives`: {wrong}"))?,
                 },
                 None => AttemptResult::Done { detail: text() },
             },
@@ -51,27 +49,19 @@ impl TestRun<'_> {
                 .ok_or("no execution has started, so no action can have a result")?,
         );
         if let Some(command) = self.task_completion(&key, end, &result) {
-            return Ok(self
-                .simulation
-                .command(&key, &command)
-                .err()
-                .map(|r| r.text));
+            return Ok(self.simulation.command(&key, &command).err().map(|r| r.text));
         }
         if let Some(number) = self.pending(&key, end).map(|owed| owed.number) {
             self.simulation.result_of_number(&key, number, result);
             return Ok(None);
         }
         let state = self.simulation.execution(&key);
-        let owed: Vec<&str> = state
-            .into_iter()
-            .flat_map(|s| &s.owed)
-            .map(|o| o.action.place.as_str())
-            .collect();
+        let owed: Vec<&str> =
+            state.into_iter().flat_map(|s| &s.owed).map(|o| o.action.place.as_str()).collect();
         Err(format!(
             "no action {:?}{} is waiting for a result: {}",
             short(&end.action),
-            end.nth
-                .map_or_else(String::new, |nth| format!(" with `nth: {nth}`")),
+            end.nth.map_or_else(String::new, |nth| format!(" with `nth: {nth}`")),
             if owed.is_empty() {
                 "none is".to_owned()
             } else {

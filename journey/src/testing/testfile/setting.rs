@@ -73,24 +73,15 @@ impl Setting {
         let name = name.unwrap_or(CURRENT);
         self.versions.get(name).ok_or_else(|| {
             let names: Vec<&str> = self.versions.keys().map(String::as_str).collect();
-            format!(
-                "`versions` has no `{}`: expected one of {}",
-                short(name),
-                names.join(", ")
-            )
+            format!("`versions` has no `{}`: expected one of {}", short(name), names.join(", "))
         })
     }
 
     /// The policy of a test's outbox; `None` if the test needs no outbox.
     pub(super) fn contact_policy(&self, test: &Test) -> Option<ContactPolicy> {
-        let mut expected = test
-            .steps
-            .iter()
-            .filter_map(|step| step.value.expect.as_ref());
+        let mut expected = test.steps.iter().filter_map(|step| step.value.expect.as_ref());
         let has_messages = expected.any(|e| e.sent.is_some() || e.withdrawn.is_some());
-        self.contact
-            .clone()
-            .or(has_messages.then(ContactPolicy::default))
+        self.contact.clone().or(has_messages.then(ContactPolicy::default))
     }
 }
 
@@ -99,23 +90,14 @@ fn other_version(
     current: &Compiled,
     load: Load<'_>,
 ) -> Result<Arc<Compiled>, String> {
-    let text = if source.contains('\n') {
-        source.to_owned()
-    } else {
-        load(source)?
-    };
+    let text = if source.contains('\n') { source.to_owned() } else { load(source)? };
     let checked = Journey::compile(&text, &Known::default()).map_err(|problems| {
         let error = problems.iter().find(|p| p.severity == Severity::Error);
-        error.map_or_else(String::new, |p| {
-            format!("its line {}: {}", p.line, p.message)
-        })
+        error.map_or_else(String::new, |p| format!("its line {}: {}", p.line, p.message))
     })?;
     let compiled = checked.compiled.in_workspace(&current.workspace);
     if compiled.name != current.name {
-        return Err(format!(
-            "it is the journey `{}`, not `{}`",
-            compiled.name, current.name
-        ));
+        return Err(format!("it is the journey `{}`, not `{}`", compiled.name, current.name));
     }
     Ok(Arc::new(compiled))
 }

@@ -101,15 +101,9 @@ impl Cause {
     fn of(input: &Input<'_>) -> Cause {
         match input {
             Input::Signal(signal) => Cause::Signal(Box::new((*signal).clone())),
-            Input::Timer {
-                visit,
-                place,
-                round,
-            } => Cause::Timer {
-                visit: *visit,
-                place: (*place).to_owned(),
-                round: *round,
-            },
+            Input::Timer { visit, place, round } => {
+                Cause::Timer { visit: *visit, place: (*place).to_owned(), round: *round }
+            }
             Input::ActionResult { action, .. } => Cause::Action(*action),
             Input::Command(command) => Cause::Command(command.what.word()),
             Input::Release | Input::Customer => Cause::Release,
@@ -138,14 +132,9 @@ pub(super) struct Shown {
 
 impl Shown {
     pub(super) fn take(&mut self, happened: &Happened<'_>) {
-        let Happened {
-            key, event, input, ..
-        } = *happened;
+        let Happened { key, event, input, .. } = *happened;
         self.bytes += weight(event);
-        if let Input::ActionResult {
-            result: AttemptResult::Skipped { reason },
-            ..
-        } = input
+        if let Input::ActionResult { result: AttemptResult::Skipped { reason }, .. } = input
             && reason == SIMULATED
         {
             // The simulator produced this event, not the journey.
@@ -198,11 +187,7 @@ pub fn try_out_checked<S>(
     check: Option<&ActionCheck<'static>>,
     mut show: impl FnMut(TriedStep<'_>) -> Result<S, String>,
 ) -> Trial<S> {
-    let mut trial = Trial {
-        tests: Vec::new(),
-        problems: Vec::new(),
-        as_test: String::new(),
-    };
+    let mut trial = Trial { tests: Vec::new(), problems: Vec::new(), as_test: String::new() };
     let supply = Supply::Workspace(audiences);
     let with_setting = |file| Ok((Setting::of((&file, text), compiled, supply)?, file));
     let (setting, file) = match read(text).and_then(with_setting) {
@@ -225,14 +210,9 @@ pub fn try_out_checked<S>(
         let ended = TestRun::begin(test, text, &setting).and_then(|mut running| {
             tried.start = running.start;
             write::test(&mut again, &test.value);
-            running.noted.borrow_mut().shown = Some(Shown {
-                entries: Vec::new(),
-                bytes,
-            });
+            running.noted.borrow_mut().shown = Some(Shown { entries: Vec::new(), bytes });
             let (noted, stop) = (Rc::clone(&running.noted), stop.clone());
-            running
-                .simulation
-                .stop_when(move || stop().or_else(|| full(&noted)));
+            running.simulation.stop_when(move || stop().or_else(|| full(&noted)));
             if let Some(check) = check {
                 running.simulation.check_actions(Rc::clone(check));
             }

@@ -34,11 +34,7 @@ pub(super) fn test(out: &mut String, test: &Test) {
     if !test.groups.is_empty() {
         let _ = writeln!(out, "    groups: {}", flow(&texts(&test.groups)));
     }
-    out.push_str(if test.steps.is_empty() {
-        "    steps: []\n"
-    } else {
-        "    steps:\n"
-    });
+    out.push_str(if test.steps.is_empty() { "    steps: []\n" } else { "    steps:\n" });
 }
 
 /// A step's keys, except `expect`. `text` is the file that the step was read from.
@@ -72,27 +68,15 @@ fn fields(step: &Step, text: &str) -> Fields {
         end.extend(result.nth.map(|nth| ("nth".to_owned(), nth.get().into())));
         fields.push(("result", end.into()));
     }
-    fields.extend(
-        step.migrate
-            .as_ref()
-            .map(|m| ("migrate", serde_json::json!(m))),
-    );
-    for (name, identifier) in [
-        ("link", &step.link),
-        ("merge", &step.merge),
-        ("unlink", &step.unlink),
-    ] {
+    fields.extend(step.migrate.as_ref().map(|m| ("migrate", serde_json::json!(m))));
+    for (name, identifier) in
+        [("link", &step.link), ("merge", &step.merge), ("unlink", &step.unlink)]
+    {
         fields.extend(identifier.as_ref().map(|i| (name, texts(i))));
     }
-    fields.extend(
-        step.topics
-            .as_ref()
-            .map(|t| ("topics", serde_json::json!(t))),
-    );
+    fields.extend(step.topics.as_ref().map(|t| ("topics", serde_json::json!(t))));
     if let Some(rows) = &step.history {
-        let rows = rows
-            .iter()
-            .map(|row| Json::from_iter(self::fields(row, text)));
+        let rows = rows.iter().map(|row| Json::from_iter(self::fields(row, text)));
         fields.push(("history", rows.collect()));
     }
     for (name, is_set) in [("retry", step.retry), ("wake", step.wake)] {
@@ -114,15 +98,9 @@ pub(super) fn step(out: &mut String, step: &Step, text: &str, expect: &Fields) {
         let lead = if number == 0 { "      - " } else { "        " };
         let _ = writeln!(out, "{lead}{name}: {}", flow(value));
     }
-    let lead = if fields.is_empty() {
-        "      - "
-    } else {
-        "        "
-    };
-    let found: Vec<String> = expect
-        .iter()
-        .map(|(name, value)| format!("{name}: {}", flow(value)))
-        .collect();
+    let lead = if fields.is_empty() { "      - " } else { "        " };
+    let found: Vec<String> =
+        expect.iter().map(|(name, value)| format!("{name}: {}", flow(value))).collect();
     let _ = writeln!(out, "{lead}expect: {{ {} }}", found.join(", "));
 }
 
@@ -152,9 +130,8 @@ fn flow(value: &Json) -> String {
 }
 
 /// Words that some YAML parsers do not read as strings.
-const OTHERS: [&str; 11] = [
-    "true", "false", "null", "yes", "no", "on", "off", "y", "n", "nan", "inf",
-];
+const OTHERS: [&str; 11] =
+    ["true", "false", "null", "yes", "no", "on", "off", "y", "n", "nan", "inf"];
 
 /// Formats a string, quoting it only if necessary.
 fn scalar(text: &str) -> String {
@@ -168,10 +145,7 @@ fn scalar(text: &str) -> String {
     }
     let mut quoted = String::new();
     for c in Json::from(text).to_string().chars() {
-        if matches!(
-            c,
-            '\u{7f}'..='\u{9f}' | '\u{2028}' | '\u{2029}' | '\u{feff}'
-        ) {
+        if matches!(c, '\u{7f}'..='\u{9f}' | '\u{2028}' | '\u{2029}' | '\u{feff}') {
             let _ = write!(quoted, "\\u{:04x}", u32::from(c));
         } else {
             quoted.push(c);

@@ -54,11 +54,7 @@ impl Window {
     }
 
     fn filter(self) -> &'static str {
-        if self.only_large {
-            ", signal.data.total > 50"
-        } else {
-            ""
-        }
+        if self.only_large { ", signal.data.total > 50" } else { "" }
     }
 
     /// The `total` of each signal in the window; `None` if there are none and the customer is too
@@ -142,11 +138,7 @@ impl Condition {
             Condition::InTrial => now < newest(facts, |fact| fact.trial_ends)?,
             Condition::Ever(kind) => facts.iter().any(|fact| fact.kind == *kind),
             &Condition::Happened(kind, period) => {
-                let window = Window {
-                    kind,
-                    period,
-                    only_large: false,
-                };
+                let window = Window { kind, period, only_large: false };
                 !window.totals(facts, now)?.is_empty()
             }
             Condition::CountAtLeast(window, n) => window.totals(facts, now)?.len() as i64 >= *n,
@@ -174,10 +166,7 @@ impl fmt::Display for Condition {
             }
             Condition::SumAtLeast(w, n) => {
                 let (kind, period, filter) = (w.kind, w.period, w.filter());
-                write!(
-                    f,
-                    "sum({kind}, {period}s, signal.data.total{filter}) >= {n}"
-                )
+                write!(f, "sum({kind}, {period}s, signal.data.total{filter}) >= {n}")
             }
             Condition::Not(part) => write!(f, "!({part})"),
             Condition::And(parts) => write!(f, "({}) && ({})", parts[0], parts[1]),

@@ -152,11 +152,7 @@ impl Run {
         // Give each signal with attributes a distinct time. With equal times, the attribute's value
         // would depend on the order of arrival.
         let has_attributes = sent.plan.is_some() || sent.trial_ends.is_some();
-        let nudge = if has_attributes {
-            sent.number as i64
-        } else {
-            0
-        };
+        let nudge = if has_attributes { sent.number as i64 } else { 0 };
         let fact = Fact {
             kind: sent.kind,
             occurred: in_seconds(-sent.age).plus(Span(-nudge)),
@@ -199,10 +195,7 @@ impl Run {
         }
         let mut all = &a.others | &b.others;
         all.extend([one, other]);
-        let merged = Person {
-            facts: [&a.facts[..], &b.facts[..]].concat(),
-            others: all.clone(),
-        };
+        let merged = Person { facts: [&a.facts[..], &b.facts[..]].concat(), others: all.clone() };
         for customer in all {
             self.people[customer] = merged.clone();
             self.people[customer].others.remove(&customer);

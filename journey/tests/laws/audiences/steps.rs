@@ -45,9 +45,7 @@ fn signal(random: &mut Random, number: usize) -> Sent {
         history: random.one_in(8),
         total: random.pick(&[10, 50, 60, 100]),
         plan: random.one_in(3).then(|| random.pick(&PLANS)),
-        trial_ends: random
-            .one_in(6)
-            .then(|| random.pick(&[-DAY, 30, HOUR, 2 * DAY])),
+        trial_ends: random.one_in(6).then(|| random.pick(&[-DAY, 30, HOUR, 2 * DAY])),
         renews: random.one_in(5).then(|| 5 + random.below(8)),
     }
 }

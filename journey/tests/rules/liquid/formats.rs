@@ -22,16 +22,8 @@ fn formats_follow_the_language() {
         ja => 2027年1月5日火曜日; 17:00; $1,234.50; -1,234,567.25
     ";
     for (language, expected) in rows(table) {
-        let rendered = outcome(
-            &text,
-            &Base::default(),
-            &format!(r#"{{"language":"{language}"}}"#),
-        );
-        assert_eq!(
-            rendered.replace(char::is_whitespace, " "),
-            expected,
-            "{language}"
-        );
+        let rendered = outcome(&text, &Base::default(), &format!(r#"{{"language":"{language}"}}"#));
+        assert_eq!(rendered.replace(char::is_whitespace, " "), expected, "{language}");
     }
 }
 
@@ -42,42 +34,19 @@ fn the_customer_comes_before_the_journey_and_the_journey_before_the_workspace() 
         let journey = format!(
             "{{ journey: j, {keys} entry: [on: a.b], stages: [{{ stage: s, end: done }}] }}"
         );
-        compile(&journey)
-            .base
-            .clone()
-            .in_workspace("Asia/Tokyo", "fr-FR")
+        compile(&journey).base.clone().in_workspace("Asia/Tokyo", "fr-FR")
     };
     let german = || base("zone: Europe/Berlin, language: de,");
     for (base, customer, expected) in [
         (base(""), "{}", "janvier 02 05"),
         (base("zone: UTC,"), "{}", "janvier 17 05"),
         (german(), r#"{"timezone":"Asia/Tokyo"}"#, "Januar 02 05"),
-        (
-            german(),
-            r#"{"time_zone":"UTC","timezone":"Asia/Tokyo"}"#,
-            "Januar 17 05",
-        ),
+        (german(), r#"{"time_zone":"UTC","timezone":"Asia/Tokyo"}"#, "Januar 17 05"),
         (german(), "{}", "Januar 18 05"),
-        (
-            german(),
-            r#"{"time_zone":"Mars","language":"xx"}"#,
-            "Januar 18 05",
-        ),
-        (
-            german(),
-            r#"{"time_zone":"America/Lima","locale":"es"}"#,
-            "enero 12 05",
-        ),
-        (
-            german().written_in("en"),
-            r#"{"language":"es"}"#,
-            "January 18 05",
-        ),
-        (
-            german().written_in("de"),
-            r#"{"language":"de","locale":"de_AT"}"#,
-            "Jänner 18 05",
-        ),
+        (german(), r#"{"time_zone":"Mars","language":"xx"}"#, "Januar 18 05"),
+        (german(), r#"{"time_zone":"America/Lima","locale":"es"}"#, "enero 12 05"),
+        (german().written_in("en"), r#"{"language":"es"}"#, "January 18 05"),
+        (german().written_in("de"), r#"{"language":"de","locale":"de_AT"}"#, "Jänner 18 05"),
     ] {
         assert_eq!(outcome(&text, &base, customer), expected, "{customer}");
     }

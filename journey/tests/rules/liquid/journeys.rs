@@ -33,10 +33,7 @@ fn actions_run_tags_over_signals_and_facts() {
         assert_eq!(problems(&text), "", "{action}");
         assert!(compile(&text).features.contains(&Feature::Liquid));
         let mut world = World::new(&[&text]);
-        world.step(
-            "0s",
-            r#"shop.cart.left {"items":[{"n":1},{"n":2}],"size":"XL"}"#,
-        );
+        world.step("0s", r#"shop.cart.left {"items":[{"n":1},{"n":2}],"size":"XL"}"#);
         assert_eq!(world.bodies(), [body], "{action}");
     }
 }
@@ -46,10 +43,7 @@ fn a_mistake_is_reported_at_its_line_but_not_in_an_earlier_version() {
     let text = journey("log: |\n          Hello\n\n          and {% include 'a' %}");
     let found = Journey::compile(&text, &Known::default()).unwrap_err();
     assert_eq!((found[0].line, found[0].column), (10, 15));
-    let earlier = Known {
-        syntax: Syntax::Placeholders,
-        ..Known::default()
-    };
+    let earlier = Known { syntax: Syntax::Placeholders, ..Known::default() };
     let compiled = Journey::compile(&text, &earlier).unwrap().compiled;
     assert!(compiled.has_literal_tags && compiled.features.is_empty());
     assert!(Journey::compile_published(&text).is_ok());
@@ -159,10 +153,6 @@ fn a_hyphen_that_is_no_longer_a_minus_sign_is_reported() {
     ";
     for (text, is_reported) in rows(table) {
         let found = problems(&journey(&format!("log: '{text}'")));
-        assert_eq!(
-            found.contains("minus sign").to_string(),
-            is_reported,
-            "{text}"
-        );
+        assert_eq!(found.contains("minus sign").to_string(), is_reported, "{text}");
     }
 }

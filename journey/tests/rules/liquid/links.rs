@@ -20,9 +20,7 @@ fn mark(text: &str) -> Result<Marked, String> {
 fn href(setup: &str, output: &str) -> String {
     let marked = mark(&format!(r#"{setup}<a href="{{{{ {output} }}}}">"#)).expect(output);
     let html = marked.fill_html(&marked.text).unwrap().html;
-    let url = html
-        .trim_start_matches("<a href=\"")
-        .trim_end_matches("\">");
+    let url = html.trim_start_matches("<a href=\"").trim_end_matches("\">");
     url.replace("&amp;", "&")
 }
 
@@ -45,11 +43,7 @@ fn filters_edit_a_link_without_decoding_its_values() {
     "#;
     for (filters, expected) in rows(table) {
         for link in LINKS {
-            assert_eq!(
-                href(link, &format!("u | {filters}")),
-                expected,
-                "{link} {filters}"
-            );
+            assert_eq!(href(link, &format!("u | {filters}")), expected, "{link} {filters}");
         }
     }
 }
@@ -78,11 +72,7 @@ fn a_link_in_running_text_or_in_another_link_keeps_its_values() {
         {% assign a = "https://a.org/?q=" | append: customer.sku %}https://b.org/?next={{ a }} => https://b.org/?next=https%3A%2F%2Fa.org%2F%3Fq%3Da%252Fb%253Fc
     "#;
     for (text, expected) in rows(table) {
-        assert_eq!(
-            mark(&text).unwrap().plain_text().unwrap(),
-            expected,
-            "{text}"
-        );
+        assert_eq!(mark(&text).unwrap().plain_text().unwrap(), expected, "{text}");
     }
 }
 
@@ -100,9 +90,8 @@ fn a_link_whose_values_cannot_be_traced_stops_the_email() {
             let error = mark(&format!("{link}{text}")).expect_err(&text);
             assert!(error.contains(&cause), "{text}: {error}");
         }
-        let other_uses = mark(&format!(
-            "{link}{{{{ u | size }}}} {{{{ u | split: '/' | first }}}}"
-        ));
+        let other_uses =
+            mark(&format!("{link}{{{{ u | size }}}} {{{{ u | split: '/' | first }}}}"));
         assert_eq!(other_uses.unwrap().plain_text().unwrap(), "24 https:");
     }
     // Templates outside emails never URL-encode their values, so such a filter is allowed there.

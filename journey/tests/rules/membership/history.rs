@@ -48,23 +48,14 @@ fn a_period_that_is_added_after_retention_waits_from_the_cut() {
 fn a_join_is_quiet_if_it_only_closes_a_gap_in_the_history() {
     const FEW: &str = "count(shop.order, 200d) < 2";
     let save = |when: &str, revision: u64, at: Time| {
-        let saved = Saved {
-            audience: audience(when),
-            revision,
-            at,
-            is_heard: true,
-        };
+        let saved = Saved { audience: audience(when), revision, at, is_heard: true };
         Audiences::new(vec![saved], DateEntries::default(), None)
     };
     for (when, edit, is_announced) in [
         (FEW, None, false),
         (FEW, Some("count(shop.order, 150d) < 2"), false),
         ("sum(shop.order, 200d, signal.data.n) < 9", None, false),
-        (
-            "!happened(shop.order, 200d, signal.data.n > 9)",
-            None,
-            false,
-        ),
+        ("!happened(shop.order, 200d, signal.data.n > 9)", None, false),
         // The last order has expired but its time is kept, so the condition is known to become true
         // on day 205.
         ("!happened(shop.order, 200d)", None, true),
@@ -103,10 +94,7 @@ fn a_gap_in_a_deleted_audience_does_not_silence_a_join_of_another() {
     let mut world = world(IS_PRO);
     world.step("0s", FREE);
     let (mut customer, now) = (customer(&world).clone(), at("100d"));
-    let both = vec![
-        save(lapsed.clone(), 1_000, now),
-        save(Arc::new(few), 1_001, now),
-    ];
+    let both = vec![save(lapsed.clone(), 1_000, now), save(Arc::new(few), 1_001, now)];
     let audiences = Audiences::new(both, DateEntries::default(), None);
     let mut fill = audiences.fill(&customer);
     fill.add_expired("shop.order", at("5d"));

@@ -14,13 +14,7 @@ fn two_halves() -> World {
 #[test]
 fn a_merge_adds_measures_and_is_announced_only_if_a_live_signal_causes_it() {
     let mut live = two_halves();
-    check(
-        &mut live,
-        &[
-            ("3d", "app.login and=device:d1", true),
-            ("4d", "wait", true),
-        ],
-    );
+    check(&mut live, &[("3d", "app.login and=device:d1", true), ("4d", "wait", true)]);
     assert_eq!(notices(&live), ["joined 3d1m"]);
     assert_eq!(live.simulation.member_counts(), [("a".to_owned(), 1)]);
 
@@ -32,10 +26,7 @@ fn a_merge_adds_measures_and_is_announced_only_if_a_live_signal_causes_it() {
     for merge in quiet {
         let mut world = two_halves();
         merge(&mut world);
-        assert_eq!(
-            (is_member(&world), cause(&world)),
-            (true, Some(Cause::Merge))
-        );
+        assert_eq!((is_member(&world), cause(&world)), (true, Some(Cause::Merge)));
         assert_quiet(&mut world);
     }
 }
@@ -63,13 +54,7 @@ fn merging_two_members_announces_nothing_and_counts_one() {
     world.step("0s", PRO);
     send_from_device(&mut world, PRO);
     assert_eq!(world.simulation.member_counts(), [("a".to_owned(), 2)]);
-    check(
-        &mut world,
-        &[
-            ("1h", "app.login and=device:d1", true),
-            ("2h", "wait", true),
-        ],
-    );
+    check(&mut world, &[("1h", "app.login and=device:d1", true), ("2h", "wait", true)]);
     assert_eq!(notices(&world), ["joined 1m", "joined 1m"]);
     assert_eq!(world.simulation.member_counts(), [("a".to_owned(), 1)]);
 }
@@ -100,10 +85,7 @@ fn at_level_9_a_count_that_is_added_after_a_merge_waits_for_the_signals_that_it_
     assert!(matches!(verdict(&world), Verdict::Unknown(_)));
     check(&mut world, &[("29d", "wait", false), ("31d", "wait", true)]);
     put(&mut world, "happened(shop.order, 20d)");
-    assert!(
-        is_member(&world),
-        "the time of the last signal survives a merge"
-    );
+    assert!(is_member(&world), "the time of the last signal survives a merge");
 }
 
 #[test]

@@ -76,10 +76,7 @@ fn grants(space: &str, given: &[v1::Grant]) -> Result<Vec<v1::Grant>, Status> {
         if grant.profile == EXTERNAL || !grant.permissions.is_empty() {
             return invalid("only people can get permissions from a login provider".to_owned());
         }
-        let grant = v1::Grant {
-            workspace: workspace.to_owned(),
-            ..grant.clone()
-        };
+        let grant = v1::Grant { workspace: workspace.to_owned(), ..grant.clone() };
         if !grants.contains(&grant) {
             grants.push(grant);
         }
@@ -145,10 +142,7 @@ pub(crate) async fn put(
             }
         };
         let differs = old.is_none_or(|old| **old != new);
-        Ok(differs.then(|| AccessChange {
-            put_principals: vec![new],
-            ..AccessChange::default()
-        }))
+        Ok(differs.then(|| AccessChange { put_principals: vec![new], ..AccessChange::default() }))
     });
     let state = changed.await?;
     let unconfirmed_nodes = access::confirm(api, call).await;
@@ -172,14 +166,8 @@ pub(crate) async fn delete(
         };
         call.caller.may_grant(state, &account.grants)?;
         deleted = true;
-        Ok(Some(AccessChange {
-            delete_principals: vec![account.id],
-            ..AccessChange::default()
-        }))
+        Ok(Some(AccessChange { delete_principals: vec![account.id], ..AccessChange::default() }))
     });
     changed.await?;
-    Ok(v1::DeleteAccountResponse {
-        deleted,
-        unconfirmed_nodes: access::confirm(api, call).await,
-    })
+    Ok(v1::DeleteAccountResponse { deleted, unconfirmed_nodes: access::confirm(api, call).await })
 }

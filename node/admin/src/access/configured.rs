@@ -11,17 +11,12 @@ const RETRY_AFTER: Duration = Duration::from_secs(5);
 
 /// Keeps asking the catalog's owner to guard an existing cluster, until it is guarded.
 pub(super) async fn enable_when_possible(api: Arc<ApiContext>) {
-    let request = v1::EnableAccessRequest {
-        dry_run: false,
-        actor: ACTOR.to_owned(),
-    };
+    let request = v1::EnableAccessRequest { dry_run: false, actor: ACTOR.to_owned() };
     let mut reported = String::new();
     while !api.catalog.access().guarded {
         let call = CallContext::internal();
         let here = || super::state::enable(&api, &call, &request);
-        let enabled = api
-            .owners
-            .at_catalog_owner(&call, &request, here, rpc::access::Enable);
+        let enabled = api.owners.at_catalog_owner(&call, &request, here, rpc::access::Enable);
         if let Err(status) = enabled.await
             && status.message() != reported
         {

@@ -83,8 +83,7 @@ fn names(field: &str, names: &[String]) -> Result<(), Status> {
 fn permissions(field: &str, list: &[String]) -> Result<Permissions, Status> {
     names(field, list)?;
     for name in list {
-        name.parse::<Permission>()
-            .map_err(|why| errors::invalid_field(field, why))?;
+        name.parse::<Permission>().map_err(|why| errors::invalid_field(field, why))?;
     }
     Ok(Permissions::from_names(list))
 }

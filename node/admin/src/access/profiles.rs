@@ -79,11 +79,7 @@ pub(crate) async fn put(
     slug("profile.name", &given.name)?;
     line("profile.description", &given.description)?;
     let wanted = permissions("profile.permissions", &given.permissions)?;
-    if let Some(cluster) = wanted
-        .without(Permissions::possible_in(space))
-        .iter()
-        .next()
-    {
+    if let Some(cluster) = wanted.without(Permissions::possible_in(space)).iter().next() {
         let text =
             format!("{cluster} concerns the cluster, so only a cluster-wide profile can have it");
         return Err(errors::invalid_field("profile.permissions", text));
@@ -92,12 +88,8 @@ pub(crate) async fn put(
     let mut names = wanted.names();
     let implied = Permission::CustomersDownload.name();
     names.retain(|name| name != implied || given.permissions.contains(name));
-    let profile = v1::Profile {
-        permissions: names,
-        built_in: false,
-        workspace: space.to_owned(),
-        ..given
-    };
+    let profile =
+        v1::Profile { permissions: names, built_in: false, workspace: space.to_owned(), ..given };
     let changed = access::change(api, call, by, |state| {
         let old = editable(state, call, space, &profile.name)?;
         call.caller.may_delegate(state, wanted, space)?;
@@ -115,9 +107,7 @@ pub(crate) async fn put(
     });
     changed.await?;
     access::confirm(api, call).await;
-    Ok(v1::PutProfileResponse {
-        profile: Some(profile),
-    })
+    Ok(v1::PutProfileResponse { profile: Some(profile) })
 }
 
 pub(crate) async fn delete(
@@ -142,10 +132,7 @@ pub(crate) async fn delete(
             )));
         }
         deleted = true;
-        Ok(Some(AccessChange {
-            delete_profiles: vec![profile.clone()],
-            ..AccessChange::default()
-        }))
+        Ok(Some(AccessChange { delete_profiles: vec![profile.clone()], ..AccessChange::default() }))
     });
     changed.await?;
     Ok(v1::DeleteProfileResponse { deleted })

@@ -26,10 +26,6 @@ pub(crate) fn register(registry: &mut Registry<'_>) {
         GetNodeState => AccessService::node_state, Receiver, NodesOnly, limit SMALL_MESSAGE_BYTES;
     });
     if registry.config.access.enabled {
-        registry.add_job(Job::restartable(
-            "enable_access",
-            &api,
-            configured::enable_when_possible,
-        ));
+        registry.add_job(Job::restartable("enable_access", &api, configured::enable_when_possible));
     }
 }

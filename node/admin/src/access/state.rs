@@ -72,25 +72,18 @@ async fn report(api: &ApiContext, call: &CallContext) -> v1::AccessReport {
     if let Err(status) = api.require(Feature::AccessControl) {
         report.obstacles.push(status.message().to_owned());
     }
-    let request = v1::GetNodeAccessRequest {
-        position: 0,
-        details: true,
-    };
+    let request = v1::GetNodeAccessRequest { position: 0, details: true };
     let mut seen = api.observed.anonymous.recent();
     let own = api.membership.listeners.obstacles().iter();
     let names = api.topology.cluster().names();
     let on_node = |node, obstacle: &String| format!("on {}, {obstacle}", names.node(node));
-    report
-        .obstacles
-        .extend(own.map(|obstacle| on_node(api.membership.me, obstacle)));
+    report.obstacles.extend(own.map(|obstacle| on_node(api.membership.me, obstacle)));
     for (node, response) in access::ask_nodes(api, call, request).await {
         match response {
             Some(response) => {
                 seen.extend(response.anonymous_callers);
                 let theirs = response.obstacles.iter();
-                report
-                    .obstacles
-                    .extend(theirs.map(|obstacle| on_node(node, obstacle)));
+                report.obstacles.extend(theirs.map(|obstacle| on_node(node, obstacle)));
             }
             None => report.obstacles.push(format!(
                 "{} is unreachable or runs an earlier version; start, upgrade or remove it",
@@ -118,9 +111,7 @@ pub(crate) async fn get(
     call: CallContext,
     _: v1::GetAccessStateRequest,
 ) -> Result<v1::GetAccessStateResponse, Status> {
-    Ok(v1::GetAccessStateResponse {
-        report: Some(report(api, &call).await),
-    })
+    Ok(v1::GetAccessStateResponse { report: Some(report(api, &call).await) })
 }
 
 pub(crate) async fn enable(
@@ -134,16 +125,11 @@ pub(crate) async fn enable(
     if !request.dry_run && !report.guarded {
         if !report.obstacles.is_empty() {
             let obstacles = report.obstacles.join("; ");
-            return Err(refused(format!(
-                "access control was not enabled: {obstacles}"
-            )));
+            return Err(refused(format!("access control was not enabled: {obstacles}")));
         }
         let changed = access::change(api, call, by, |state| {
             response.enabled = !state.guarded;
-            Ok(response.enabled.then(|| AccessChange {
-                guard: true,
-                ..AccessChange::default()
-            }))
+            Ok(response.enabled.then(|| AccessChange { guard: true, ..AccessChange::default() }))
         });
         report.guarded = changed.await?.guarded;
         tracing::info!(actor = by, "enabled access control");

@@ -78,10 +78,9 @@ fn lifetime(seconds: u64, never: bool, default: Option<i64>) -> Result<Option<i6
         (0, false) => Ok(default),
         (0, true) => Ok(None),
         (_, false) => duration("lifetime_seconds", seconds).map(Some),
-        (_, true) => Err(errors::invalid_field(
-            "never_expires",
-            "it cannot be combined with a lifetime",
-        )),
+        (_, true) => {
+            Err(errors::invalid_field("never_expires", "it cannot be combined with a lifetime"))
+        }
     }
 }
 
@@ -181,11 +180,7 @@ pub(crate) async fn create(
     let (space, by) = (place(&request.workspace)?, actor(&request.actor)?);
     line("name", &request.name)?;
     let default = duration("lifetime_seconds", DEFAULT_LIFETIME)?;
-    let lifetime = lifetime(
-        request.lifetime_seconds,
-        request.never_expires,
-        Some(default),
-    )?;
+    let lifetime = lifetime(request.lifetime_seconds, request.never_expires, Some(default))?;
     let scope = request.scope.clone().unwrap_or_default();
     let secret = token::generate(TokenKind::Service);
     let mut created = None;
@@ -200,18 +195,12 @@ pub(crate) async fn create(
             ..issue(state, &secret, account, lifetime, by)?
         };
         created = Some(to_proto(account, &token));
-        Ok(Some(AccessChange {
-            put_credentials: vec![token],
-            ..AccessChange::default()
-        }))
+        Ok(Some(AccessChange { put_credentials: vec![token], ..AccessChange::default() }))
     });
     changed.await?;
     // The caller may use the token on any node straight away.
     access::confirm(api, call).await;
-    Ok(v1::CreateTokenResponse {
-        token: created,
-        secret,
-    })
+    Ok(v1::CreateTokenResponse { token: created, secret })
 }
 
 pub(crate) async fn rotate(
@@ -254,10 +243,7 @@ pub(crate) async fn rotate(
         };
         response.token = Some(to_proto(account, &new));
         response.old = Some(to_proto(account, &old));
-        Ok(Some(AccessChange {
-            put_credentials: vec![new, old],
-            ..AccessChange::default()
-        }))
+        Ok(Some(AccessChange { put_credentials: vec![new, old], ..AccessChange::default() }))
     });
     changed.await?;
     access::confirm(api, call).await;
@@ -284,8 +270,5 @@ pub(crate) async fn revoke(
         }))
     });
     changed.await?;
-    Ok(v1::RevokeTokenResponse {
-        revoked,
-        unconfirmed_nodes: access::confirm(api, call).await,
-    })
+    Ok(v1::RevokeTokenResponse { revoked, unconfirmed_nodes: access::confirm(api, call).await })
 }

@@ -36,12 +36,8 @@ impl AuditService {
         call: CallContext,
         request: v1::ListAuditRequest,
     ) -> Result<v1::ListAuditResponse, Status> {
-        let mut reader = Reader::new(
-            &self.api,
-            &request.workspace,
-            request.filter,
-            request.oldest_first,
-        )?;
+        let mut reader =
+            Reader::new(&self.api, &request.workspace, request.filter, request.oldest_first)?;
         reader.resume("page_token", &request.page_token)?;
         sojourn_node_runtime::audit::flush(&self.api).await?;
         let limit = match request.limit {
@@ -50,10 +46,7 @@ impl AuditService {
         };
         let (rows, more) = reader.next(&call, limit).await?;
         let next_page_token = if more { reader.token() } else { String::new() };
-        Ok(v1::ListAuditResponse {
-            rows,
-            next_page_token,
-        })
+        Ok(v1::ListAuditResponse { rows, next_page_token })
     }
 
     pub(crate) async fn watch(
@@ -67,10 +60,7 @@ impl AuditService {
         if request.resume_token.is_empty() && reader.filter().since.is_none() {
             reader.skip_to_end(&call).await?;
         }
-        let first = v1::WatchAuditResponse {
-            rows: Vec::new(),
-            resume_token: reader.token(),
-        };
+        let first = v1::WatchAuditResponse { rows: Vec::new(), resume_token: reader.token() };
         let rest = stream::try_unfold((reader, permit), |(mut reader, permit)| async move {
             let rows = loop {
                 match reader.next(&CallContext::internal(), PAGE_ROWS_MAX).await {
@@ -82,16 +72,10 @@ impl AuditService {
                 }
             };
             let resume_token = reader.token();
-            Ok(Some((
-                v1::WatchAuditResponse { rows, resume_token },
-                (reader, permit),
-            )))
+            Ok(Some((v1::WatchAuditResponse { rows, resume_token }, (reader, permit))))
         });
         let closing = self.api.closing.clone().cancelled_owned();
-        Ok(stream::iter([Ok(first)])
-            .chain(rest)
-            .take_until(closing)
-            .boxed())
+        Ok(stream::iter([Ok(first)]).chain(rest).take_until(closing).boxed())
     }
 
     pub(crate) async fn export(
@@ -103,11 +87,8 @@ impl AuditService {
         let reader = Reader::new(&self.api, &request.workspace, request.filter, true)?;
         sojourn_node_runtime::audit::flush(&self.api).await?;
         let mut writer = Writer::default();
-        let lines = writer.header(Header::new(
-            reader.workspace(),
-            reader.filter(),
-            clock::wall().0,
-        ));
+        let lines =
+            writer.header(Header::new(reader.workspace(), reader.filter(), clock::wall().0));
         let rest = stream::try_unfold(Some((reader, writer, permit)), |state| async move {
             let Some((mut reader, mut writer, permit)) = state else {
                 return Ok::<_, Status>(None);

@@ -30,18 +30,13 @@ struct Named<'a> {
 }
 
 fn named<'a>(access: &'a AccessState, name: &str) -> Vec<Named<'a>> {
-    let current = access
-        .principals()
-        .filter(|p| p.name.eq_ignore_ascii_case(name));
+    let current = access.principals().filter(|p| p.name.eq_ignore_ascii_case(name));
     let current = current.map(|principal| Named {
         id: principal.id,
         home: (principal.account.as_ref()).map_or("", |account| account.workspace.as_str()),
         is_current: true,
     });
-    let former = access
-        .former()
-        .iter()
-        .filter(|p| p.name.eq_ignore_ascii_case(name));
+    let former = access.former().iter().filter(|p| p.name.eq_ignore_ascii_case(name));
     let former = former.map(|principal| Named {
         id: principal.id,
         home: &principal.workspace,
@@ -101,9 +96,7 @@ pub(super) fn fill(access: &AccessState, rows: &mut [AuditRow]) {
     let name = |id: u64, kind: &str| {
         let current = access.principal(id).map(|principal| &principal.name);
         let known = current.or_else(|| former.get(&id).copied());
-        known
-            .cloned()
-            .unwrap_or_else(|| format!("former {kind} {id}"))
+        known.cloned().unwrap_or_else(|| format!("former {kind} {id}"))
     };
     for row in rows {
         if row.principal != 0 {
@@ -124,10 +117,7 @@ pub(super) async fn forget_expired(api: Arc<ApiContext>) {
         let Some(before) = expired_before(&api).await else {
             continue;
         };
-        let change = AccessChange {
-            forget_names_before: Some(before),
-            ..AccessChange::default()
-        };
+        let change = AccessChange { forget_names_before: Some(before), ..AccessChange::default() };
         let call = CallContext::internal();
         if let Err(status) = access::change(&api, &call, "", |_| Ok(Some(change))).await {
             tracing::debug!(%status, "could not forget the names of deleted people and accounts");
@@ -140,11 +130,7 @@ pub(super) async fn forget_expired(api: Arc<ApiContext>) {
 async fn expired_before(api: &ApiContext) -> Option<i64> {
     let first_deletion = api.catalog.access().former().first()?.deleted_at;
     let history = api.catalog.history().clone();
-    let request = ReadChainRequest {
-        oldest_first: true,
-        limit: 1,
-        ..Default::default()
-    };
+    let request = ReadChainRequest { oldest_first: true, limit: 1, ..Default::default() };
     let read = tokio::task::spawn_blocking(move || query::read(&history, None, &request));
     let rows = read.await.ok()?.ok()?.rows;
     let before = rows.first().map_or(clock::wall().0, |row| row.at) - GRACE;

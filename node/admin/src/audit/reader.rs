@@ -42,11 +42,7 @@ impl Reader {
         filter: Option<AuditFilter>,
         oldest_first: bool,
     ) -> Result<Reader, Status> {
-        let place = if place == EVERYWHERE {
-            place
-        } else {
-            workspace(place)?
-        };
+        let place = if place == EVERYWHERE { place } else { workspace(place)? };
         let mut filter = filter.unwrap_or_default();
         for (field, text) in [
             ("filter.actor", &filter.actor),
@@ -75,11 +71,8 @@ impl Reader {
             }
             let customer = identifier("filter.customer", Some(customer))?;
             // Without a key no row has a pseudonym, and any key gives one that matches nothing.
-            filter.pseudonym = pseudonym_text(
-                Some(state.hooks.key().unwrap_or_default()),
-                place,
-                &customer,
-            );
+            filter.pseudonym =
+                pseudonym_text(Some(state.hooks.key().unwrap_or_default()), place, &customer);
         }
         let access = &state.access;
         if !filter.actor.is_empty() {
@@ -121,14 +114,9 @@ impl Reader {
 
     /// Moves past all existing rows.
     pub async fn skip_to_end(&mut self, call: &CallContext) -> Result<(), Status> {
-        let newest = ReadChainRequest {
-            limit: 1,
-            ..Default::default()
-        };
+        let newest = ReadChainRequest { limit: 1, ..Default::default() };
         for (chain, read) in self.read_all(call, newest).await? {
-            self.cursor
-                .chains
-                .insert(chain, read.scanned.unwrap_or_default());
+            self.cursor.chains.insert(chain, read.scanned.unwrap_or_default());
         }
         Ok(())
     }
@@ -153,22 +141,16 @@ impl Reader {
         };
         // A chain that stopped early may have more rows from there on, so nothing beyond that point can be returned yet.
         let unfinished = reads.iter().filter(|(_, read)| read.more);
-        let horizon = unfinished
-            .filter_map(|(chain, read)| Some(rank(*chain, read.scanned.as_ref()?)))
-            .min();
+        let horizon =
+            unfinished.filter_map(|(chain, read)| Some(rank(*chain, read.scanned.as_ref()?))).min();
         let mut ranks: Vec<_> = reads
             .iter()
             .flat_map(|(chain, read)| {
-                read.rows
-                    .iter()
-                    .map(|row| rank(*chain, &query::position(row)))
+                read.rows.iter().map(|row| rank(*chain, &query::position(row)))
             })
             .collect();
         ranks.sort_unstable();
-        let last_that_fits = ranks
-            .get(limit as usize)
-            .and(ranks.get(limit as usize - 1))
-            .copied();
+        let last_that_fits = ranks.get(limit as usize).and(ranks.get(limit as usize - 1)).copied();
         let end = horizon.into_iter().chain(last_that_fits).min();
 
         let mut page = Vec::new();
@@ -179,11 +161,7 @@ impl Reader {
                 let at = query::position(&row);
                 if !is_in_page(&at) {
                     // Everything before this row has been examined.
-                    let number = if self.oldest_first {
-                        at.number - 1
-                    } else {
-                        at.number + 1
-                    };
+                    let number = if self.oldest_first { at.number - 1 } else { at.number + 1 };
                     reached = Some(AuditPosition { number, ..at });
                     break;
                 }
@@ -229,10 +207,7 @@ mod tests {
     fn page_tokens_keep_their_released_text() {
         let text = "CgAKAggBChEI__8DEgsI8ratj73zmAMQAg";
         let token = Protobuf::<AuditCursor>::decode(text).unwrap();
-        assert_eq!(
-            Vec::from_iter(token.0.chains.keys().copied()),
-            [0, 1, CATALOG]
-        );
+        assert_eq!(Vec::from_iter(token.0.chains.keys().copied()), [0, 1, CATALOG]);
         assert_eq!(token.encode(), text);
     }
 }

@@ -124,10 +124,7 @@ mod tests {
         assert_eq!(identity.recipient.to_string(), PUBLIC);
         assert_eq!(Recipient::parse(PUBLIC).unwrap(), identity.recipient);
         for text in [SECRET.to_lowercase(), SECRET.replace('Q', "q")] {
-            assert_eq!(
-                Identity::parse(&text).unwrap().recipient,
-                identity.recipient
-            );
+            assert_eq!(Identity::parse(&text).unwrap().recipient, identity.recipient);
         }
         assert!(Identity::parse(PUBLIC).is_none());
         assert!(Identity::parse(&SECRET[..SECRET.len() - 1]).is_none());

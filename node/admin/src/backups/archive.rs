@@ -40,26 +40,19 @@ pub struct Listing(BTreeMap<String, u64>);
 impl Listing {
     /// The backups, oldest first.
     pub fn ids(&self) -> Vec<&str> {
-        self.0
-            .keys()
-            .filter_map(|name| name.strip_suffix(MANIFEST)?.strip_suffix('/'))
-            .collect()
+        self.0.keys().filter_map(|name| name.strip_suffix(MANIFEST)?.strip_suffix('/')).collect()
     }
 
     /// The names of all objects.
     pub(super) fn objects(&self) -> BTreeSet<String> {
-        let names = self
-            .0
-            .keys()
-            .filter(|name| name.ends_with(PAGES) || name.ends_with(ENCRYPTED_PAGES));
+        let names =
+            self.0.keys().filter(|name| name.ends_with(PAGES) || name.ends_with(ENCRYPTED_PAGES));
         names.cloned().collect()
     }
 
     /// Whether all objects of a backup are there.
     pub fn has_all_of(&self, manifest: &Manifest) -> bool {
-        manifest
-            .objects()
-            .all(|object| self.0.get(&object.name) == Some(&object.bytes))
+        manifest.objects().all(|object| self.0.get(&object.name) == Some(&object.bytes))
     }
 }
 
@@ -77,10 +70,7 @@ impl Archive {
             Location::Folder(dir) => {
                 let name = dir.display().to_string();
                 let there = match create {
-                    true => std::fs::DirBuilder::new()
-                        .recursive(true)
-                        .mode(0o700)
-                        .create(&dir),
+                    true => std::fs::DirBuilder::new().recursive(true).mode(0o700).create(&dir),
                     false => std::fs::read_dir(&dir).map(drop),
                 };
                 there.map_err(|e| BackupError::Store(format!("{name}: {e}")))?;
@@ -92,10 +82,7 @@ impl Archive {
                     recipient,
                 })
             }
-            Location::Bucket {
-                bucket: name,
-                prefix,
-            } => {
+            Location::Bucket { bucket: name, prefix } => {
                 let path = Path::parse(&prefix).map_err(|e| BackupError::Usage(e.to_string()))?;
                 Ok(Archive {
                     store: Box::new(PrefixStore::new(
@@ -158,11 +145,7 @@ impl Archive {
 
     /// Lists the files of all backups.
     pub async fn list(&self) -> Result<Listing, BackupError> {
-        let top = self
-            .store
-            .list_with_delimiter(None)
-            .await
-            .map_err(|e| self.failed(&e))?;
+        let top = self.store.list_with_delimiter(None).await.map_err(|e| self.failed(&e))?;
         let mut files = BTreeMap::new();
         for folder in top.common_prefixes {
             if time_of(folder.as_ref()).is_some() {
@@ -172,10 +155,7 @@ impl Archive {
                     .await
                     .map_err(|e| self.failed(&e))?;
                 files.extend(
-                    found
-                        .objects
-                        .into_iter()
-                        .map(|file| (file.location.to_string(), file.size)),
+                    found.objects.into_iter().map(|file| (file.location.to_string(), file.size)),
                 );
             }
         }
@@ -245,11 +225,7 @@ impl Archive {
     }
 
     async fn write(&self, name: &str, bytes: Vec<u8>) -> Result<(), BackupError> {
-        self.store
-            .put(&Path::from(name), bytes.into())
-            .await
-            .map(drop)
-            .map_err(|e| self.failed(&e))
+        self.store.put(&Path::from(name), bytes.into()).await.map(drop).map_err(|e| self.failed(&e))
     }
 
     pub(super) async fn delete(&self, name: &str) -> Result<(), BackupError> {
@@ -265,11 +241,7 @@ impl Archive {
         let suffix = self.recipient.as_ref().map_or(PAGES, |_| ENCRYPTED_PAGES);
         let summed = tokio::task::spawn_blocking(|| (hex::encode(Sha256::digest(&pages)), pages));
         let (sha256, pages) = summed.await.map_err(BackupError::store)?;
-        let object = Object {
-            name: format!("{stem}{suffix}"),
-            bytes: pages.len() as u64,
-            sha256,
-        };
+        let object = Object { name: format!("{stem}{suffix}"), bytes: pages.len() as u64, sha256 };
         self.write(&object.name, pages).await?;
         Ok(object)
     }
@@ -343,13 +315,7 @@ impl Archive {
 
     /// Deletes the files of a failed backup.
     pub async fn discard(&self, stem: &str) -> Result<(), BackupError> {
-        for name in self
-            .list()
-            .await?
-            .0
-            .keys()
-            .filter(|name| name.starts_with(stem))
-        {
+        for name in self.list().await?.0.keys().filter(|name| name.starts_with(stem)) {
             self.delete(name).await?;
         }
         Ok(())
@@ -367,10 +333,7 @@ impl Archive {
         let listing = self.list().await?;
         let is_older = |name: &str, days: u16| {
             let before = now - SignedDuration::from_hours(24 * i64::from(days));
-            name.split('/')
-                .next()
-                .and_then(time_of)
-                .is_some_and(|at| at < before)
+            name.split('/').next().and_then(time_of).is_some_and(|at| at < before)
         };
         let is_old = |name: &str| is_older(name, newest.keep_days);
         let (mut old, mut needed) = (Vec::new(), BTreeSet::new());

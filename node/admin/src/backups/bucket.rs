@@ -28,17 +28,12 @@ fn from_environment(source: Source) -> AmazonS3Builder {
         let applies = source_of(&key).is_none_or(|of| of == source && !value.is_empty());
         applies.then_some((key, value.into_string().ok()?))
     });
-    settings.fold(AmazonS3Builder::new(), |builder, (key, value)| {
-        builder.with_config(key, value)
-    })
+    settings.fold(AmazonS3Builder::new(), |builder, (key, value)| builder.with_config(key, value))
 }
 
 /// Explains what the environment lacks, if anything.
 fn missing(builder: &AmazonS3Builder, source: Source) -> Option<&'static str> {
-    let has = |keys: &[Key]| {
-        keys.iter()
-            .all(|key| builder.get_config_value(key).is_some())
-    };
+    let has = |keys: &[Key]| keys.iter().all(|key| builder.get_config_value(key).is_some());
     let (is_complete, needs) = match source {
         Source::Keys => (
             has(&[Key::AccessKeyId, Key::SecretAccessKey]),
@@ -51,10 +46,7 @@ fn missing(builder: &AmazonS3Builder, source: Source) -> Option<&'static str> {
         ),
         Source::Container => (
             has(&[Key::ContainerCredentialsRelativeUri])
-                || has(&[
-                    Key::ContainerCredentialsFullUri,
-                    Key::ContainerAuthorizationTokenFile,
-                ]),
+                || has(&[Key::ContainerCredentialsFullUri, Key::ContainerAuthorizationTokenFile]),
             "container credentials need AWS_CONTAINER_CREDENTIALS_FULL_URI and AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE in \
              the environment, or AWS_CONTAINER_CREDENTIALS_RELATIVE_URI",
         ),

@@ -38,9 +38,7 @@ pub async fn record_at(
     let mut archive = Archive::open(place, is_scheduled, plan.credentials, key_file)?;
     let mut key = archive.adopt_key(is_scheduled).await?;
     if !is_scheduled && archive.oldest_of(cluster).await?.is_none() {
-        return Err(BackupError::Store(format!(
-            "{place} has no backup of this cluster"
-        )));
+        return Err(BackupError::Store(format!("{place} has no backup of this cluster")));
     }
     loop {
         for erasure in erasures {
@@ -70,9 +68,7 @@ pub async fn encrypt_again(archive: &Archive) -> Result<(), BackupError> {
 
 /// Writes the erasures of a new backup's catalog that its location does not have yet.
 pub async fn record_from(archive: &Archive, manifest: &Manifest) -> Result<(), BackupError> {
-    let (catalog, _) = archive
-        .catalog(manifest, CatalogDecoder::without_suppressions())
-        .await?;
+    let (catalog, _) = archive.catalog(manifest, CatalogDecoder::without_suppressions()).await?;
     if catalog.erasures.count() == 0 {
         return Ok(());
     }
@@ -98,10 +94,7 @@ pub async fn read_newer(
     catalog: &CatalogParts,
 ) -> Result<Vec<Erasure>, BackupError> {
     let is_newer = |name: &String| {
-        let known = name
-            .rsplit('/')
-            .next()
-            .and_then(|id| catalog.erasures.get(id));
+        let known = name.rsplit('/').next().and_then(|id| catalog.erasures.get(id));
         known.is_none_or(|known| known.removed_at == 0)
     };
     let names = archive.files_in(FOLDER).await?.into_keys().filter(is_newer);
@@ -133,9 +126,7 @@ pub fn merge(catalog: &mut CatalogParts, newer: Vec<Erasure>, at: i64) -> Vec<Er
     }
     let ids: BTreeSet<String> = newer.iter().map(|e| e.id.clone()).collect();
     let is_recent = |e: &Erasure| e.settled_at == 0 || e.settled_at > at - SETTLED_MARGIN;
-    let known = erasures
-        .all()
-        .filter(|e| is_recent(e) && !ids.contains(&e.id));
+    let known = erasures.all().filter(|e| is_recent(e) && !ids.contains(&e.id));
     let mut due: Vec<Erasure> = known.chain(newer).collect();
     due.sort_by(|a, b| a.id.cmp(&b.id));
     for erasure in &due {

@@ -43,9 +43,7 @@ pub(crate) struct Leftovers {
 
 /// When a backup's retention ends. Earlier releases did not record one, and their backups get `default_days`.
 fn expiry(backup: &Manifest, default_days: u16) -> i64 {
-    let days = Some(backup.keep_days)
-        .filter(|days| *days > 0)
-        .unwrap_or(default_days);
+    let days = Some(backup.keep_days).filter(|days| *days > 0).unwrap_or(default_days);
     backup.at.as_microsecond() + i64::from(days) * DAY
 }
 
@@ -58,10 +56,7 @@ impl Leftovers {
     pub(super) fn notices(&self) -> Vec<v1::HealthProblem> {
         let mut notices = Vec::new();
         for ((place, cluster), backups) in self.found.lock().iter() {
-            let expired = backups
-                .iter()
-                .filter(|one| one.expires_at < clock::wall().0)
-                .count();
+            let expired = backups.iter().filter(|one| one.expires_at < clock::wall().0).count();
             if expired > 0 {
                 let plural = if expired == 1 { "" } else { "s" };
                 let text = format!(
@@ -90,21 +85,14 @@ impl Leftovers {
             receipt.notes.push(note);
         }
         for ((place, cluster), backups) in self.found.lock().iter() {
-            let expiries = || {
-                backups
-                    .iter()
-                    .filter(|one| one.full_at < erased_at)
-                    .map(|one| one.expires_at)
-            };
+            let expiries =
+                || backups.iter().filter(|one| one.full_at < erased_at).map(|one| one.expires_at);
             let Some((first, last)) = expiries().min().zip(expiries().max()) else {
                 continue;
             };
             let retention = if first < clock::wall().0 {
                 receipt.backups_until = None;
-                format!(
-                    "Some have been past their retention since {:.0}",
-                    timestamp(first)
-                )
+                format!("Some have been past their retention since {:.0}", timestamp(first))
             } else {
                 receipt.backups_until = receipt.backups_until.map(|until| until.max(last));
                 format!("Their retention ends on {:.0}", timestamp(last))
@@ -119,11 +107,8 @@ impl Leftovers {
 
     /// Keeps the list up to date until the node stops.
     pub(super) async fn watch(self: Arc<Self>, node: Arc<ClusterContext>, plan: config::Backup) {
-        let scheduled = plan
-            .to
-            .as_deref()
-            .and_then(|to| Location::parse(to).ok())
-            .map(|to| to.name());
+        let scheduled =
+            plan.to.as_deref().and_then(|to| Location::parse(to).ok()).map(|to| to.name());
         let mut listed = BTreeMap::<String, (Option<Archive>, Instant)>::new();
         let mut last_backup = None;
         loop {
@@ -141,17 +126,13 @@ impl Leftovers {
                     .map(|info| info.place.clone())
                     .filter(|place| !place.is_empty()),
             );
-            self.found
-                .lock()
-                .retain(|(place, _), _| places.contains(place));
+            self.found.lock().retain(|(place, _), _| places.contains(place));
             for place in places {
-                let is_current = match listed
-                    .get(&place)
-                    .filter(|(_, until)| Instant::now() < *until)
-                {
-                    Some((Some(archive), _)) => !self.has_lost_any(archive, &place).await,
-                    known => known.is_some(),
-                };
+                let is_current =
+                    match listed.get(&place).filter(|(_, until)| Instant::now() < *until) {
+                        Some((Some(archive), _)) => !self.has_lost_any(archive, &place).await,
+                        known => known.is_some(),
+                    };
                 if !is_current {
                     let archive = self
                         .list(&node, &plan, &place)
@@ -176,10 +157,7 @@ impl Leftovers {
     async fn has_lost_any(&self, archive: &Archive, place: &str) -> bool {
         let mut names = Vec::new();
         for ((own, _), backups) in self.found.lock().iter() {
-            let first = backups
-                .iter()
-                .min_by_key(|one| one.expires_at)
-                .filter(|_| own == place);
+            let first = backups.iter().min_by_key(|one| one.expires_at).filter(|_| own == place);
             names.extend(first.map(|one| Archive::manifest_name(&one.id)));
         }
         for name in names {
@@ -202,10 +180,8 @@ impl Leftovers {
         let archive =
             tokio::task::spawn_blocking(move || Archive::open(&owned, false, credentials, None));
         let archive = archive.await.map_err(BackupError::store)??;
-        let (backups, logs) = (
-            Backups::read(&archive).await?,
-            files::list(&archive, CONSENT).await?,
-        );
+        let (backups, logs) =
+            (Backups::read(&archive).await?, files::list(&archive, CONSENT).await?);
         let state = node.catalog.state();
         let origin = match state.cluster.restored {
             None => Some(&node.cluster),
@@ -213,27 +189,17 @@ impl Leftovers {
         };
         let mut all = self.found.lock();
         all.retain(|(own, _), _| own != place);
-        for backup in backups
-            .intact()
-            .filter(|backup| backup.cluster != node.cluster)
-        {
-            let logged = logs
-                .iter()
-                .find(|file| file.cluster == backup.cluster)
-                .map(|file| &file.origin);
+        for backup in backups.intact().filter(|backup| backup.cluster != node.cluster) {
+            let logged =
+                logs.iter().find(|file| file.cluster == backup.cluster).map(|file| &file.origin);
             let theirs = logged.or(backup.restored_from.is_none().then_some(&backup.cluster));
             // A cluster counts as related unless both origins are known to differ.
-            if origin
-                .zip(theirs)
-                .is_none_or(|(ours, theirs)| ours == theirs)
-            {
-                all.entry((place.to_owned(), backup.cluster.clone()))
-                    .or_default()
-                    .push(Leftover {
-                        id: backup.id.clone(),
-                        full_at: backup.full_at.as_microsecond(),
-                        expires_at: expiry(backup, plan.keep_days),
-                    });
+            if origin.zip(theirs).is_none_or(|(ours, theirs)| ours == theirs) {
+                all.entry((place.to_owned(), backup.cluster.clone())).or_default().push(Leftover {
+                    id: backup.id.clone(),
+                    full_at: backup.full_at.as_microsecond(),
+                    expires_at: expiry(backup, plan.keep_days),
+                });
             }
         }
         Ok(archive)
@@ -271,26 +237,14 @@ pub async fn choose(
     }
     chosen.sort_by_key(|backup| expiry(backup, default_days));
     let mut logs = files::list(archive, CONSENT).await?.into_iter();
-    let active_at = logs
-        .rfind(|file| file.cluster == cluster)
-        .map(|file| file.written_at);
-    Ok(Deletion {
-        active_at,
-        cluster,
-        chosen,
-        kept,
-    })
+    let active_at = logs.rfind(|file| file.cluster == cluster).map(|file| file.written_at);
+    Ok(Deletion { active_at, cluster, chosen, kept })
 }
 
 /// Deletes backups, but no record of erasures or consent. Each manifest goes after its files, so an interrupted deletion can
 /// be repeated.
 pub async fn delete(archive: &Archive, deletion: &Deletion) -> Result<(), BackupError> {
-    let Deletion {
-        cluster,
-        chosen,
-        kept,
-        ..
-    } = deletion;
+    let Deletion { cluster, chosen, kept, .. } = deletion;
     let mut unneeded = archive.list().await?.objects();
     for object in kept.iter().flat_map(Manifest::objects) {
         unneeded.remove(&object.name);

@@ -109,14 +109,7 @@ pub async fn make(
         };
         // Cleanup is best effort: anything left over is released and deleted later.
         let brief = client.with_deadline(Duration::from_secs(2));
-        drop(
-            brief
-                .backup_finish(v1::FinishBackupRequest {
-                    session,
-                    made: None,
-                })
-                .await,
-        );
+        drop(brief.backup_finish(v1::FinishBackupRequest { session, made: None }).await);
         drop(archive.discard(&attempt.stem()).await);
         attempts += 1;
         match failure {
@@ -145,14 +138,9 @@ pub async fn make(
     let mut warnings = Vec::new();
     // Until the manifest named the new key, nodes still wrote erasures without it.
     if is_new_key && let Err(error) = super::erasures::encrypt_again(archive).await {
-        warnings.push(format!(
-            "recent erasures may not be encrypted for the new key: {error}"
-        ));
+        warnings.push(format!("recent erasures may not be encrypted for the new key: {error}"));
     }
-    if let Err(error) = client
-        .backup_finish(v1::FinishBackupRequest { session, made })
-        .await
-    {
+    if let Err(error) = client.backup_finish(v1::FinishBackupRequest { session, made }).await {
         warnings.push(format!("the cluster did not record the backup: {error}"));
     }
     let promised_days = |old: &Manifest| match (retention, old.keep_days) {
@@ -162,9 +150,7 @@ pub async fn make(
         (_, days) => days,
     };
     // Only the time of the marks is certain to be confirmed.
-    let pruned = archive
-        .prune(&manifest, now.min(manifest.at), promised_days)
-        .await;
+    let pruned = archive.prune(&manifest, now.min(manifest.at), promised_days).await;
     let deleted = pruned.unwrap_or_else(|error| {
         warnings.push(format!("old backups were not deleted: {error}"));
         Vec::new()
@@ -172,11 +158,7 @@ pub async fn make(
     if let Err(error) = super::consent::prune(archive, &manifest.cluster).await {
         warnings.push(format!("the consent log was not pruned: {error}"));
     }
-    Ok(Made {
-        manifest,
-        deleted,
-        warnings,
-    })
+    Ok(Made { manifest, deleted, warnings })
 }
 
 enum Failure {
@@ -210,18 +192,12 @@ impl Attempt<'_> {
 
     /// A shard's history in the previous backup.
     fn history_of(&self, shard: Option<u32>) -> &[Segment] {
-        let group = self
-            .base
-            .zip(shard)
-            .and_then(|(base, shard)| base.shards.get(shard as usize));
+        let group = self.base.zip(shard).and_then(|(base, shard)| base.shards.get(shard as usize));
         group.map_or(&[], |group| &group.history)
     }
 
     async fn mark(&self, shard: Option<u32>, paused: bool) -> Result<Marked, Failure> {
-        let history_after = self
-            .history_of(shard)
-            .last()
-            .map_or(0, |segment| segment.up_to);
+        let history_after = self.history_of(shard).last().map_or(0, |segment| segment.up_to);
         let mark = self
             .client
             .backup_mark(v1::MarkBackupRequest {
@@ -266,12 +242,7 @@ impl Attempt<'_> {
         let marks = self.mark_shards(status).await?;
         // Mark the catalog last, so that it has every version that a shard has used.
         let catalog = self.mark(None, false).await?;
-        let at = timestamp(
-            marks
-                .iter()
-                .map(|(_, mark)| mark.at)
-                .fold(catalog.1.at, i64::min),
-        );
+        let at = timestamp(marks.iter().map(|(_, mark)| mark.at).fold(catalog.1.at, i64::min));
         // the mark of a server before level 8 has no level
         let level = catalog.1.feature_level;
         let level = level.max(sojourn_sdk::feature_level(status));
@@ -288,16 +259,11 @@ impl Attempt<'_> {
             }
             Ok::<_, Failure>(groups)
         });
-        let shards: BTreeMap<_, _> = futures::future::try_join_all(copies)
-            .await?
-            .into_iter()
-            .flatten()
-            .collect();
+        let shards: BTreeMap<_, _> =
+            futures::future::try_join_all(copies).await?.into_iter().flatten().collect();
         let key = self.archive.keys.recipient();
         Ok(Manifest {
-            format: key
-                .as_ref()
-                .map_or(manifest::FORMAT, |_| manifest::ENCRYPTED_FORMAT),
+            format: key.as_ref().map_or(manifest::FORMAT, |_| manifest::ENCRYPTED_FORMAT),
             encrypted_for: key.map(|key| key.to_string()),
             level,
             id: self.id.clone(),
@@ -315,23 +281,13 @@ impl Attempt<'_> {
         let group = shard.map_or_else(|| "catalog".to_owned(), |shard| format!("shard-{shard}"));
         let (mut history, mut state, mut pages) = (Vec::new(), Vec::new(), Vec::new());
         let mut put = async |is_history: bool, pages: Vec<u8>| {
-            let (kind, objects) = if is_history {
-                ("history", &mut history)
-            } else {
-                ("state", &mut state)
-            };
+            let (kind, objects) =
+                if is_history { ("history", &mut history) } else { ("state", &mut state) };
             let stem = format!("{}-{group}-{kind}-{}", self.stem(), objects.len());
-            self.archive
-                .put(&stem, pages)
-                .await
-                .map(|object| objects.push(object))
+            self.archive.put(&stem, pages).await.map(|object| objects.push(object))
         };
-        let mut request = v1::ReadBackupRequest {
-            session: self.session,
-            shard,
-            node: mark.node,
-            page: 0,
-        };
+        let mut request =
+            v1::ReadBackupRequest { session: self.session, shard, node: mark.node, page: 0 };
         let mut is_history = shard.is_some();
         let last = loop {
             let asked = Instant::now();
@@ -352,10 +308,7 @@ impl Attempt<'_> {
             .await;
         };
         let mut segments = self.history_of(shard).to_vec();
-        if segments
-            .last()
-            .is_some_and(|before| before.newest != last.continues)
-        {
+        if segments.last().is_some_and(|before| before.newest != last.continues) {
             return Err(Failure::Diverged);
         }
         segments.extend(shard.map(|_| Segment {
@@ -363,11 +316,6 @@ impl Attempt<'_> {
             newest: last.newest,
             objects: history,
         }));
-        Ok(Group {
-            position: mark.position,
-            hash: mark.hash,
-            history: segments,
-            state,
-        })
+        Ok(Group { position: mark.position, hash: mark.hash, history: segments, state })
     }
 }

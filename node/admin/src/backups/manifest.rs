@@ -76,23 +76,14 @@ impl Manifest {
     pub fn objects(&self) -> impl Iterator<Item = &Object> {
         let groups = self.shards.iter().chain([&self.catalog]);
         groups.flat_map(|group| {
-            group
-                .history
-                .iter()
-                .flat_map(|segment| &segment.objects)
-                .chain(&group.state)
+            group.history.iter().flat_map(|segment| &segment.objects).chain(&group.state)
         })
     }
 
     /// The total size of the objects, and the size of those that this backup added.
     pub fn bytes(&self) -> (u64, u64) {
-        let own = self
-            .objects()
-            .filter(|object| object.name.starts_with(&self.id));
-        (
-            self.objects().map(|object| object.bytes).sum(),
-            own.map(|object| object.bytes).sum(),
-        )
+        let own = self.objects().filter(|object| object.name.starts_with(&self.id));
+        (self.objects().map(|object| object.bytes).sum(), own.map(|object| object.bytes).sum())
     }
 }
 

@@ -148,11 +148,8 @@ impl NewCluster {
         history: Arc<Store>,
         access: Access,
     ) -> Result<NewCluster, BackupError> {
-        let host = Host::open(HostConfig {
-            dir: dir.to_owned(),
-            node: NODE,
-            ..HostConfig::default()
-        });
+        let host =
+            Host::open(HostConfig { dir: dir.to_owned(), node: NODE, ..HostConfig::default() });
         let host = host.await.map_err(BackupError::store)?;
         Ok(NewCluster {
             history,
@@ -184,9 +181,7 @@ impl NewCluster {
         at: i64,
     ) -> Result<(), BackupError> {
         let group = GroupId::of_shard(ShardId(machine.shard));
-        self.host
-            .begin_with(group, machine, position)
-            .map_err(BackupError::Store)?;
+        self.host.begin_with(group, machine, position).map_err(BackupError::Store)?;
         self.sent.extend(
             repeats::sent_since(machine, Time(at - REPEAT_BEFORE)).map_err(BackupError::Damaged)?,
         );
@@ -220,15 +215,13 @@ impl NewCluster {
         };
         // The source may itself be a restored cluster that has not resent these yet.
         self.sent.extend(catalog.repeats);
-        self.sent
-            .retain(|sent| !super::erasures::is_for(sent, &self.erased));
+        self.sent.retain(|sent| !super::erasures::is_for(sent, &self.erased));
         let has_erasures = parts.erasures.count() > 0;
         let mut has_workspace = false;
         for (workspace, _) in parts.erasures.erased_until() {
             for erasure in parts.erasures.of_workspace(workspace, None) {
                 has_workspace |= erasure.pseudonym.is_empty();
-                self.erased
-                    .extend(erasure.records.iter().filter_map(|id| RecordId::parse(id)));
+                self.erased.extend(erasure.records.iter().filter_map(|id| RecordId::parse(id)));
             }
         }
         let mut mentions = Mentions::default();
@@ -240,10 +233,7 @@ impl NewCluster {
         if let Some(earlier) = &catalog.restored {
             stops::keep_undecided(earlier, &mut info);
         }
-        let mut stored_info = v1::RestoreInfo {
-            suspended: true,
-            ..info.clone()
-        };
+        let mut stored_info = v1::RestoreInfo { suspended: true, ..info.clone() };
         if !Feature::CarriedStops.is_available_at(catalog.level) {
             (stored_info.lost, stored_info.place) = (Vec::new(), String::new());
         }
@@ -290,21 +280,10 @@ impl NewCluster {
         };
         // a cluster of one node reaches the automatic levels at once
         let feature_level = catalog.level.max(LAST_AUTOMATIC_LEVEL);
-        let parts = CatalogParts {
-            rest: catalog,
-            ..parts
-        };
+        let parts = CatalogParts { rest: catalog, ..parts };
         let machine = CatalogMachine::with(self.history.clone(), parts);
         self.host
-            .begin_with(
-                GroupId::CATALOG,
-                &machine,
-                Position {
-                    term: 0,
-                    node: NODE,
-                    index,
-                },
-            )
+            .begin_with(GroupId::CATALOG, &machine, Position { term: 0, node: NODE, index })
             .map_err(BackupError::Store)?;
         if has_erasures {
             // The backup's history was written before the erased customers were deleted from it.

@@ -15,11 +15,7 @@ pub(crate) fn register(registry: &mut Registry<'_>) -> Arc<Leftovers> {
         exports: Default::default(),
         keep_days: registry.config.backup.keep_days,
     };
-    registry.add_job(Job::restartable(
-        "backup_expiry",
-        &backups.exports,
-        service::expire,
-    ));
+    registry.add_job(Job::restartable("backup_expiry", &backups.exports, service::expire));
     rpcs!(registry, backups => backups {
         Prepare => BackupsService::prepare, Receiver, ClusterBackup, limit SMALL_MESSAGE_BYTES;
         Pause => BackupsService::pause, Receiver, ClusterBackup, limit SMALL_MESSAGE_BYTES;
@@ -37,11 +33,8 @@ pub(crate) fn register(registry: &mut Registry<'_>) -> Arc<Leftovers> {
     registry.add_flush("the consent log", move || Box::pin(flushed.clone().flush()));
     registry.add_metrics(move |scrape| metrics::collect(&recorder, scrape));
     let leftovers = Arc::<Leftovers>::default();
-    let context = (
-        leftovers.clone(),
-        registry.api.membership.clone(),
-        registry.config.backup.clone(),
-    );
+    let context =
+        (leftovers.clone(), registry.api.membership.clone(), registry.config.backup.clone());
     let watch = |(leftovers, node, plan)| Leftovers::watch(leftovers, node, plan);
     registry.add_job(Job::restartable("leftover_backups", &context, watch));
     let reported = leftovers.clone();

@@ -38,11 +38,7 @@ pub async fn restore(
     };
     let (mut catalog, hash) = archive.catalog(manifest, CatalogDecoder::default()).await?;
     compare("the catalog", hash, &manifest.catalog)?;
-    let shards = catalog
-        .rest
-        .bootstrap
-        .as_ref()
-        .map_or(0, |facts| facts.shards as usize);
+    let shards = catalog.rest.bootstrap.as_ref().map_or(0, |facts| facts.shards as usize);
     if manifest.shards.len() != shards {
         return Err(Damaged(format!(
             "{source} has {} shards, expected {shards}",
@@ -88,19 +84,14 @@ pub async fn restore(
         for object in &manifest.catalog.state {
             let pages = archive.get(object).await?;
             import::take_catalog_audit(&cluster.history, &pages).map_err(Damaged)?;
-            cluster
-                .signal_types
-                .merge(import::discarded(&pages).map_err(Damaged)?);
+            cluster.signal_types.merge(import::discarded(&pages).map_err(Damaged)?);
         }
         let mut held = Vec::new();
         for (shard, group) in (0..).zip(&manifest.shards) {
             let machine = import::empty_shard(shard, cluster.history.clone());
             for segment in &group.history {
                 take(archive, &segment.objects, &machine).await?;
-                cluster
-                    .history
-                    .taken(shard, segment.up_to)
-                    .map_err(Damaged)?;
+                cluster.history.taken(shard, segment.up_to).map_err(Damaged)?;
             }
             let mark = take(archive, &group.state, &machine)
                 .await?
@@ -139,9 +130,7 @@ async fn take(
     let mut last = None;
     for object in objects {
         let taken = import::take_pages(machine, &archive.get(object).await?);
-        last = taken
-            .map_err(|why| Damaged(format!("{}: {why}", object.name)))?
-            .or(last);
+        last = taken.map_err(|why| Damaged(format!("{}: {why}", object.name)))?.or(last);
     }
     Ok(last)
 }

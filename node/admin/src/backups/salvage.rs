@@ -32,11 +32,7 @@ use survivor::Survivor;
 const LISTED_MERGES: usize = 100;
 
 /// The position of a shard that starts empty.
-const START: Position = Position {
-    term: 0,
-    node: 0,
-    index: 0,
-};
+const START: Position = Position { term: 0, node: 0, index: 0 };
 
 /// Whether a path looks like a node's data directory, as opposed to a backup location.
 pub fn is_data_directory(path: &Path) -> bool {
@@ -100,13 +96,7 @@ pub async fn salvage(
 /// without that node.
 fn is_fixable(error: &io::Error) -> bool {
     use io::ErrorKind::{PermissionDenied, QuotaExceeded, ReadOnlyFilesystem, StorageFull};
-    [
-        PermissionDenied,
-        QuotaExceeded,
-        ReadOnlyFilesystem,
-        StorageFull,
-    ]
-    .contains(&error.kind())
+    [PermissionDenied, QuotaExceeded, ReadOnlyFilesystem, StorageFull].contains(&error.kind())
 }
 
 /// Locks the directories, so that no node can start on them. Adds the reason to `unreadable` for
@@ -150,10 +140,7 @@ fn lock(from: &[PathBuf], unreadable: &mut Vec<String>) -> Result<Vec<Folder>, B
 }
 
 fn require_one_cluster(folders: &[Folder]) -> Result<(), BackupError> {
-    if folders
-        .windows(2)
-        .all(|two| two[0].cluster == two[1].cluster)
-    {
+    if folders.windows(2).all(|two| two[0].cluster == two[1].cluster) {
         return Ok(());
     }
 
@@ -182,9 +169,8 @@ async fn take_over(
     let catalog = selection.catalog()?;
     let state = catalog.machine.state();
     let count = state.bootstrap.as_ref().map_or(0, |facts| facts.shards);
-    let chosen: Vec<_> = (0..count as u16)
-        .map(|shard| selection.shard(shard))
-        .collect::<Result<_, _>>()?;
+    let chosen: Vec<_> =
+        (0..count as u16).map(|shard| selection.shard(shard)).collect::<Result<_, _>>()?;
 
     let coverage = coverage(&selection, &catalog, &chosen);
     let gaps = gaps::find(&state.cluster, &coverage);
@@ -208,11 +194,8 @@ async fn take_over(
     if level > LAST_AUTOMATIC_LEVEL {
         parts.rest.level = parts.rest.level.max(level);
     }
-    let decided_with = shards
-        .iter()
-        .map(|(machine, _)| machine.state.lock().catalog)
-        .max()
-        .unwrap_or(0);
+    let decided_with =
+        shards.iter().map(|(machine, _)| machine.state.lock().catalog).max().unwrap_or(0);
     if decided_with > parts.rest.position {
         lacks.push("the latest changes to journeys or endpoints; publish them again".to_owned());
         // A shard refuses to open with an older catalog than its decisions have used.

@@ -35,20 +35,14 @@ pub async fn run(membership: Arc<ClusterContext>, plan: config::Backup, server: 
             // This needs its own thread, because the SDK's futures are not `Send`.
             let made = tokio::task::spawn_blocking(move || {
                 let made =
-                    of.stopping
-                        .run_until_cancelled(if_due(&of.cluster, &plan, &place, &server));
+                    of.stopping.run_until_cancelled(if_due(&of.cluster, &plan, &place, &server));
                 tokio::runtime::Handle::current().block_on(made)
             });
-            let Some(made) = made
-                .await
-                .unwrap_or_else(|e| Some(Err(BackupError::store(e))))
-            else {
+            let Some(made) = made.await.unwrap_or_else(|e| Some(Err(BackupError::store(e)))) else {
                 return;
             };
-            *membership.backup_failure.lock() = made
-                .as_ref()
-                .err()
-                .map(|error| format!("the scheduled backup failed: {error}"));
+            *membership.backup_failure.lock() =
+                made.as_ref().err().map(|error| format!("the scheduled backup failed: {error}"));
             due = made.unwrap_or(clock::wall().0 + again.as_micros() as i64);
         }
     }
@@ -68,38 +62,25 @@ async fn if_due(
     place: &str,
     server: &str,
 ) -> Result<i64, BackupError> {
-    let every = i64::try_from(plan.every_seconds)
-        .unwrap_or(i64::MAX)
-        .saturating_mul(1_000_000);
+    let every = i64::try_from(plan.every_seconds).unwrap_or(i64::MAX).saturating_mul(1_000_000);
     let next = |at: jiff::Timestamp| at.as_microsecond().saturating_add(every);
     let archive = Archive::open(place, true, plan.credentials, plan.key_file.as_deref())?;
     for id in archive.list().await?.ids().into_iter().rev() {
-        let Some(due) = manifest::time_of(id)
-            .map(next)
-            .filter(|due| *due > clock::wall().0)
-        else {
+        let Some(due) = manifest::time_of(id).map(next).filter(|due| *due > clock::wall().0) else {
             break;
         };
         // A backup that a wrong clock dated in the future must not put off the next one.
         if due > latest_due(plan) {
             continue;
         }
-        if archive
-            .manifest(id)
-            .await
-            .is_ok_and(|recent| recent.cluster == cluster)
-        {
+        if archive.manifest(id).await.is_ok_and(|recent| recent.cluster == cluster) {
             return Ok(due);
         }
     }
     let client = Client::builder(server).no_token().connect().await?;
     let retention = make::Retention::Exactly(plan.keep_days);
     let made = make::make(&client, &archive, false, retention).await?;
-    tracing::info!(
-        id = made.manifest.id,
-        place = archive.name,
-        "completed a backup"
-    );
+    tracing::info!(id = made.manifest.id, place = archive.name, "completed a backup");
     for warning in made.warnings {
         tracing::warn!(id = made.manifest.id, "{warning}");
     }

@@ -53,9 +53,7 @@ impl Backups {
 
     /// The manifests that are not damaged, oldest first.
     pub(super) fn intact(&self) -> impl DoubleEndedIterator<Item = &Manifest> {
-        self.all
-            .iter()
-            .filter_map(|(_, manifest)| manifest.as_ref())
+        self.all.iter().filter_map(|(_, manifest)| manifest.as_ref())
     }
 
     /// The newest backup of each cluster, newest first.
@@ -106,11 +104,7 @@ impl Backups {
             let both = manifest.zip(cluster);
             both.is_none_or(|(manifest, cluster)| manifest.cluster == cluster)
         };
-        let mut candidates = self
-            .all
-            .iter()
-            .rev()
-            .filter(|(_, m)| may_be_of(m.as_ref(), cluster));
+        let mut candidates = self.all.iter().rev().filter(|(_, m)| may_be_of(m.as_ref(), cluster));
         let newest = candidates.clone().next().map_or("", |(id, _)| id.as_str());
         let found =
             candidates.find(|(found, _)| id.is_none_or(|id| id.eq_ignore_ascii_case(found)));
@@ -123,10 +117,7 @@ impl Backups {
         };
         let cluster = manifest.as_ref().map(|m| m.cluster.as_str());
         let previous = candidates.find(|(_, m)| may_be_of(m.as_ref(), cluster));
-        Ok(Selected {
-            id: id.clone(),
-            previous: previous.map(|(id, _)| id.clone()),
-        })
+        Ok(Selected { id: id.clone(), previous: previous.map(|(id, _)| id.clone()) })
     }
 
     /// The one cluster whose ID starts with `start`.

@@ -65,25 +65,16 @@ impl Reading {
 impl Exports {
     fn hold(&self, request: &v1::MarkBackupRequest, pages: Pages) {
         let mut sessions = self.0.lock();
-        let session = sessions.entry(request.session).or_insert_with(|| Session {
-            used: Instant::now(),
-            held: HashMap::new(),
-        });
-        let reading = Reading {
-            pages: Some(pages),
-            next: 0,
-            last: Err(String::new()),
-        };
-        session
-            .held
-            .insert(request.shard, Arc::new(Mutex::new(reading)));
+        let session = sessions
+            .entry(request.session)
+            .or_insert_with(|| Session { used: Instant::now(), held: HashMap::new() });
+        let reading = Reading { pages: Some(pages), next: 0, last: Err(String::new()) };
+        session.held.insert(request.shard, Arc::new(Mutex::new(reading)));
         session.used = Instant::now();
         // Sessions left by killed clients must not block new backups.
         if sessions.len() > limits::BACKUPS
-            && let Some(idlest) = sessions
-                .iter()
-                .min_by_key(|(_, session)| session.used)
-                .map(|(id, _)| *id)
+            && let Some(idlest) =
+                sessions.iter().min_by_key(|(_, session)| session.used).map(|(id, _)| *id)
         {
             sessions.remove(&idlest);
         }
@@ -115,11 +106,7 @@ fn refused(why: String) -> Status {
 }
 
 async fn checkpoint(shard: &Shard) -> Result<(), Status> {
-    let made = shard
-        .group
-        .checkpoint_now()
-        .await
-        .map_err(|e| not_now(e.to_string()))?;
+    let made = shard.group.checkpoint_now().await.map_err(|e| not_now(e.to_string()))?;
     made.map(drop).map_err(|e| not_now(e.to_string()))
 }
 
@@ -138,20 +125,11 @@ impl BackupsService {
     ) -> Result<v1::PrepareBackupResponse, Status> {
         let shard = shard_of(&self.api.membership, request.shard)?;
         let here = |shard: Arc<Shard>| async move {
-            checkpoint(&shard)
-                .await
-                .map(|()| v1::PrepareBackupResponse {})
+            checkpoint(&shard).await.map(|()| v1::PrepareBackupResponse {})
         };
         self.api
             .owners
-            .at_owner(
-                &call,
-                Kind::Read,
-                shard,
-                &request,
-                here,
-                rpc::backups::Prepare,
-            )
+            .at_owner(&call, Kind::Read, shard, &request, here, rpc::backups::Prepare)
             .await
     }
 
@@ -166,9 +144,7 @@ impl BackupsService {
             Ok(v1::PauseBackupResponse { merge_steps })
         };
         let (owners, method) = (&self.api.owners, rpc::backups::Pause);
-        owners
-            .at_owner(&call, Kind::Read, shard, &request, here, method)
-            .await
+        owners.at_owner(&call, Kind::Read, shard, &request, here, method).await
     }
 
     pub(crate) async fn mark(
@@ -191,10 +167,7 @@ impl BackupsService {
                     ..mark
                 })
             };
-            return api
-                .owners
-                .at_catalog_owner(&call, &request, here, rpc::backups::Mark)
-                .await;
+            return api.owners.at_catalog_owner(&call, &request, here, rpc::backups::Mark).await;
         };
         let here = |shard| self.mark_here(shard, &request);
         api.owners
@@ -215,19 +188,12 @@ impl BackupsService {
         request: &v1::MarkBackupRequest,
     ) -> Result<v1::MarkBackupResponse, Status> {
         // it may have become the owner after the preparation
-        if shard
-            .group
-            .figures()
-            .checkpoint_index
-            .is_none_or(|index| index < request.history_after)
+        if shard.group.figures().checkpoint_index.is_none_or(|index| index < request.history_after)
         {
             checkpoint(&shard).await?;
         }
-        let marked = export::mark_shard(
-            &shard,
-            request.history_after,
-            Instant::now() + limits::DEADLINE,
-        );
+        let marked =
+            export::mark_shard(&shard, request.history_after, Instant::now() + limits::DEADLINE);
         let (mut mark, pages) = marked.await.map_err(not_now)?;
         mark.merge_steps = export::resume_merges(&shard);
         if mark.merge_steps > 0 && !request.paused {
@@ -240,13 +206,7 @@ impl BackupsService {
         let until = Instant::now() + COMPARE_WITHIN;
         let voters = shard.group.members().voters.into_iter();
         let hashes = voters.map(|node| {
-            verify::hash_of(
-                &self.api.membership,
-                node,
-                shard.number,
-                mark.position,
-                until,
-            )
+            verify::hash_of(&self.api.membership, node, shard.number, mark.position, until)
         });
         let hashes = futures::future::join_all(hashes).await;
         verify::record(&self.api.membership, shard.number, mark.position, &hashes);
@@ -285,23 +245,17 @@ impl BackupsService {
             if !self.api.owners.others().contains(&request.node) {
                 return Err(gone("cannot be reached"));
             }
-            let answer = self
-                .api
-                .owners
-                .forward(request.node, &call, &request, rpc::backups::Read)
-                .await;
+            let answer =
+                self.api.owners.forward(request.node, &call, &request, rpc::backups::Read).await;
             return answer.map_err(|status| match errors::reason(&status) {
                 Some(_) => status,
                 None => not_now(status.message().to_owned()),
             });
         }
-        let reading = self
-            .exports
-            .held(&request)
-            .ok_or_else(|| gone("no longer has this backup"))?;
+        let reading =
+            self.exports.held(&request).ok_or_else(|| gone("no longer has this backup"))?;
         let page = tokio::task::spawn_blocking(move || reading.lock().page(request.page)).await;
-        page.map_err(|e| Status::internal(e.to_string()))?
-            .map_err(refused)
+        page.map_err(|e| Status::internal(e.to_string()))?.map_err(refused)
     }
 
     pub(crate) async fn finish(
@@ -312,16 +266,12 @@ impl BackupsService {
         let api = &self.api;
         self.exports.0.lock().remove(&request.session);
         if !call.forwarded {
-            let release = v1::FinishBackupRequest {
-                session: request.session,
-                made: None,
-            };
+            let release = v1::FinishBackupRequest { session: request.session, made: None };
             let others = api.owners.others().into_iter();
             // A node that misses this request releases the session after a timeout.
-            futures::future::join_all(others.map(|node| {
-                api.owners
-                    .forward(node, &call, &release, rpc::backups::Finish)
-            }))
+            futures::future::join_all(
+                others.map(|node| api.owners.forward(node, &call, &release, rpc::backups::Finish)),
+            )
             .await;
         }
         let Some(made) = &request.made else {
@@ -341,8 +291,6 @@ impl BackupsService {
             noted.await.map_err(errors::not_changed)?;
             Ok(v1::FinishBackupResponse {})
         };
-        api.owners
-            .at_catalog_owner(&call, &request, here, rpc::backups::Finish)
-            .await
+        api.owners.at_catalog_owner(&call, &request, here, rpc::backups::Finish).await
     }
 }

@@ -28,53 +28,27 @@ pub(crate) async fn control(
         v1::ControlKind::Resume => "resumed",
         v1::ControlKind::Cancel => "cancelled",
         v1::ControlKind::Unspecified => {
-            return Err(errors::invalid_field(
-                "kind",
-                "expected pause, resume or cancel",
-            ));
+            return Err(errors::invalid_field("kind", "expected pause, resume or cancel"));
         }
     };
-    let mut note = format!(
-        "{done} by {}",
-        if request.actor.is_empty() {
-            "somebody"
-        } else {
-            &request.actor
-        }
-    );
+    let mut note =
+        format!("{done} by {}", if request.actor.is_empty() { "somebody" } else { &request.actor });
     if !request.reason.is_empty() {
         note = format!("{note}: {}", request.reason);
     }
     match kind {
         v1::ControlKind::Pause | v1::ControlKind::Unspecified => {
-            set(
-                membership,
-                request,
-                within,
-                v1::ChangeState::Paused,
-                (note, None),
-            )
-            .await
+            set(membership, request, within, v1::ChangeState::Paused, (note, None)).await
         }
         v1::ControlKind::Resume => {
-            set(
-                membership,
-                request,
-                within,
-                v1::ChangeState::Running,
-                (note, None),
-            )
-            .await
+            set(membership, request, within, v1::ChangeState::Running, (note, None)).await
         }
         v1::ControlKind::Cancel => {
             // Finish even if the caller disconnects, or the change would stay paused.
             let (membership, request) = (membership.clone(), request.clone());
             let cancelling =
                 tokio::spawn(async move { cancel(&membership, &request, within, note).await });
-            cancelling
-                .await
-                .map_err(|e| ChangeError::Unknown(e.to_string()))
-                .flatten()
+            cancelling.await.map_err(|e| ChangeError::Unknown(e.to_string())).flatten()
         }
     }
     .map_err(errors::not_changed)
@@ -172,10 +146,7 @@ async fn set(
             };
             nodes = left
                 .filter(drains)
-                .map(|node| stored::NodeStateChange {
-                    node,
-                    state: v1::NodeState::Active as u32,
-                })
+                .map(|node| stored::NodeStateChange { node, state: v1::NodeState::Active as u32 })
                 .collect();
         }
         let (layout, from) = found.map_or((None, 0), |f| (Some(f.layout), f.from));
@@ -188,8 +159,5 @@ async fn set(
             from,
         })))
     };
-    membership
-        .catalog
-        .change_cluster(&request.actor, within, judge)
-        .await
+    membership.catalog.change_cluster(&request.actor, within, judge).await
 }

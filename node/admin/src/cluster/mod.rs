@@ -49,40 +49,35 @@ impl ClusterService {
         let id = auto_rebalance::change_id();
         let mut begun = false;
         let seen = status::of(membership);
-        let changed = membership
-            .catalog
-            .change_cluster(&request.actor, call.left(), |cluster| {
-                if let Some(change) = cluster.changing() {
-                    return Err(format!(
-                        "change {} is in progress; wait for it, or cancel it",
-                        change.id
-                    ));
-                }
-                let now = cluster.layout()?.version();
-                if request.expected_layout != 0 && request.expected_layout != now {
-                    return Err(format!(
-                        "the layout is version {now}, expected {}; plan again",
-                        request.expected_layout
-                    ));
-                }
-                let planned =
-                    changes::plan(cluster, &request.wishes, &away, &voters)?.healing(&seen);
-                if planned.is_empty() {
-                    return Ok(None);
-                }
-                begun = true;
-                Ok(Some(Change::BeginChange(planned.begin(
-                    id.clone(),
-                    request.wishes.clone(),
-                    request.actor.clone(),
-                    request.reason.clone(),
-                ))))
-            });
+        let changed = membership.catalog.change_cluster(&request.actor, call.left(), |cluster| {
+            if let Some(change) = cluster.changing() {
+                return Err(format!(
+                    "change {} is in progress; wait for it, or cancel it",
+                    change.id
+                ));
+            }
+            let now = cluster.layout()?.version();
+            if request.expected_layout != 0 && request.expected_layout != now {
+                return Err(format!(
+                    "the layout is version {now}, expected {}; plan again",
+                    request.expected_layout
+                ));
+            }
+            let planned = changes::plan(cluster, &request.wishes, &away, &voters)?.healing(&seen);
+            if planned.is_empty() {
+                return Ok(None);
+            }
+            begun = true;
+            Ok(Some(Change::BeginChange(planned.begin(
+                id.clone(),
+                request.wishes.clone(),
+                request.actor.clone(),
+                request.reason.clone(),
+            ))))
+        });
         let cluster = changed.await.map_err(errors::not_changed)?;
         let change = cluster.change.as_ref().filter(|c| begun && c.id == id);
-        Ok(v1::ApplyResponse {
-            change: Some(change.map(change_to).unwrap_or_default()),
-        })
+        Ok(v1::ApplyResponse { change: Some(change.map(change_to).unwrap_or_default()) })
     }
 }
 
@@ -128,22 +123,11 @@ impl ClusterService {
     ) -> Result<v1::ClusterStatus, Status> {
         let membership = &self.api.membership;
         let mut status = sojourn_node_runtime::health::status(membership);
-        if !call
-            .caller
-            .may_see_quotes(&self.api.catalog.access(), EVERYWHERE)
-        {
-            for relay in status
-                .nodes
-                .iter_mut()
-                .filter_map(|node| node.relay.as_mut())
-            {
+        if !call.caller.may_see_quotes(&self.api.catalog.access(), EVERYWHERE) {
+            for relay in status.nodes.iter_mut().filter_map(|node| node.relay.as_mut()) {
                 remove_quote(&mut relay.error);
             }
-            for problem in status
-                .problems
-                .iter_mut()
-                .filter(|one| one.kind == "relay_failing")
-            {
+            for problem in status.problems.iter_mut().filter(|one| one.kind == "relay_failing") {
                 remove_quote(&mut problem.text);
             }
         }
@@ -162,10 +146,7 @@ impl ClusterService {
             return Err(with_reason(
                 Code::FailedPrecondition,
                 "refused",
-                format!(
-                    "change {} is in progress; wait for it, or cancel it",
-                    change.id
-                ),
+                format!("change {} is in progress; wait for it, or cancel it", change.id),
             ));
         }
         let planned = changes::plan(
@@ -184,11 +165,7 @@ impl ClusterService {
         });
         Ok(v1::PlanResponse {
             notes: changes::notes(&planned),
-            layout: if planned.is_empty() {
-                0
-            } else {
-                planned.plan.target.version()
-            },
+            layout: if planned.is_empty() { 0 } else { planned.plan.target.version() },
             moves: moves.collect(),
             before: changes::loads(&cluster, &planned.before),
             after: changes::loads(&cluster, &planned.plan.target),
@@ -202,9 +179,7 @@ impl ClusterService {
         request: &v1::ControlRequest,
     ) -> Result<v1::ControlResponse, Status> {
         let cluster = control(&self.api.membership, request, call.left()).await?;
-        Ok(v1::ControlResponse {
-            change: cluster.change.as_ref().map(change_to),
-        })
+        Ok(v1::ControlResponse { change: cluster.change.as_ref().map(change_to) })
     }
 
     pub(crate) async fn transfer(
@@ -228,10 +203,7 @@ impl ClusterService {
                 .await
                 .map_err(|why| with_reason(Code::FailedPrecondition, "refused", why))?;
         }
-        Ok(v1::TransferResponse {
-            owner: request.to,
-            was,
-        })
+        Ok(v1::TransferResponse { owner: request.to, was })
     }
 
     /// The catalog's owner checks this too, but it may be too old to know the RPC.
@@ -267,10 +239,7 @@ impl ClusterService {
             wanted = (0..membership.shards.count()).collect();
         }
         let shards = verify::verify(membership, &wanted, within).await;
-        Ok(v1::VerifyResponse {
-            equal: shards.iter().all(|s| s.equal),
-            shards,
-        })
+        Ok(v1::VerifyResponse { equal: shards.iter().all(|s| s.equal), shards })
     }
 }
 

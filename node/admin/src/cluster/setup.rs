@@ -62,18 +62,14 @@ impl SetupService {
                 Err(_) => after_merges.push(repeat),
             }
         }
-        let begun = self.api.catalog.change(actor, call.left(), |_| {
-            Ok(Some(Change::BeginRestored(true)))
-        });
+        let begun =
+            self.api.catalog.change(actor, call.left(), |_| Ok(Some(Change::BeginRestored(true))));
         begun.await.map_err(errors::not_changed)?;
         tracing::info!(actor, "activated the restored cluster");
         for repeat in after_merges {
             self.repeat(repeat).await?;
         }
-        Ok(v1::BeginRestoredResponse {
-            begun: true,
-            repeated: state.repeats.len() as u32,
-        })
+        Ok(v1::BeginRestoredResponse { begun: true, repeated: state.repeats.len() as u32 })
     }
 
     pub(super) async fn accept_restored(

@@ -88,10 +88,7 @@ pub(crate) async fn finish(
         let within = APPLIED_WITHIN.min(call.left() / 2);
         let _ = tokio::time::timeout(within, applied_everywhere(membership)).await;
     }
-    Ok(v1::FinishUpgradeResponse {
-        level: NEWEST_LEVEL,
-        previous_level,
-    })
+    Ok(v1::FinishUpgradeResponse { level: NEWEST_LEVEL, previous_level })
 }
 
 /// Has a node record the new level in its data folder.
@@ -141,10 +138,7 @@ mod tests {
 
     fn node(id: u64, max_feature_level: u32, reachable: bool) -> v1::NodeStatus {
         v1::NodeStatus {
-            info: Some(v1::NodeInfo {
-                id,
-                ..Default::default()
-            }),
+            info: Some(v1::NodeInfo { id, ..Default::default() }),
             max_feature_level,
             reachable,
             ..Default::default()

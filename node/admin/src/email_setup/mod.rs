@@ -35,10 +35,8 @@ const COLLECTING: &str =
 service!(EmailSetupService);
 
 fn change(settings: Option<EmailSettings>, password: Option<Step>) -> Change {
-    let password = password.map(|step| SecretChange {
-        workspace: EVERYWHERE.to_owned(),
-        step: Some(step),
-    });
+    let password =
+        password.map(|step| SecretChange { workspace: EVERYWHERE.to_owned(), step: Some(step) });
     Change::EmailSettings(EmailSettingsChange { settings, password })
 }
 
@@ -117,10 +115,7 @@ impl EmailSetupService {
         let password = match (settings.user.as_str(), password) {
             ("", "") => Password::Entered(String::new()),
             ("", _) => {
-                return Err(invalid_field(
-                    "settings.user",
-                    "a password needs a user name",
-                ));
+                return Err(invalid_field("settings.user", "a password needs a user name"));
             }
             (_, "") if keeps_password(&state, &settings) => relays.stored_password(&state),
             (_, "") => return Err(invalid_field("password", NEEDS_PASSWORD)),
@@ -129,10 +124,7 @@ impl EmailSetupService {
         let relay = relays.build(&settings, password);
         let relay = relay.map_err(|why| invalid_field("settings.relay", why))?;
         if settings.tracking && relay.public_url().is_none() {
-            return Err(invalid_field(
-                "settings.public_url",
-                "tracking needs a public URL",
-            ));
+            return Err(invalid_field("settings.public_url", "tracking needs a public URL"));
         }
         let had_url = relays.real().is_some_and(|old| old.public_url().is_some());
         if had_url && relay.public_url().is_none() && state.pictures.all().next().is_some() {
@@ -164,10 +156,7 @@ impl EmailSetupService {
         } else {
             let keyring = keys::shared(&self.api, call, keys::Confirm::Reachable).await?;
             let sealed = keyring.seal(EVERYWHERE, &name, request.password.as_bytes());
-            Some(Step::Set(SealedSecret {
-                sealed: sealed.map_err(refused)?.into(),
-                name,
-            }))
+            Some(Step::Set(SealedSecret { sealed: sealed.map_err(refused)?.into(), name }))
         };
         // This key signs the links in emails.
         cluster_key(&self.api, call).await?;

@@ -47,10 +47,7 @@ pub(crate) async fn change_password(
     let api = service;
     let before = Record::of_caller(&api.catalog.access(), &call.caller)?;
     if let Some(identity) = &before.person.identity {
-        let text = format!(
-            "you log in through {}; change your password there",
-            identity.provider
-        );
+        let text = format!("you log in through {}; change your password there", identity.provider);
         return Err(refused("no_password", text));
     }
     let wrong = || invalid_field("current_password", "this is not your current password");
@@ -59,11 +56,7 @@ pub(crate) async fn change_password(
         return Err(wrong());
     }
     let names = [before.email(), before.name()];
-    let new = api
-        .logins
-        .passwords
-        .hash("new_password", &request.new_password, &names)
-        .await?;
+    let new = api.logins.passwords.hash("new_password", &request.new_password, &names).await?;
     let changed = commit(api, call, |state, change| {
         let mut record = Record::of_caller(state, &call.caller)?;
         if record.person.password_hash != *old {
@@ -83,10 +76,7 @@ pub(crate) async fn create_login_code(
 ) -> Result<v1::CreateLoginCodeResponse, Status> {
     // Otherwise a token could renew itself forever.
     if sessions::current(&call.caller, TokenKind::Session).is_none() {
-        return Err(refused(
-            "not_a_browser",
-            "only the console can create a login code",
-        ));
+        return Err(refused("not_a_browser", "only the console can create a login code"));
     }
     let created = commit(&service.api, call, |state, change| {
         let mut record = Record::of_caller(state, &call.caller)?;
@@ -116,26 +106,16 @@ pub(crate) async fn end_session(
     request: &v1::EndSessionRequest,
 ) -> Result<v1::EndSessionResponse, Status> {
     if request.others != request.id.is_empty() {
-        return Err(invalid_field(
-            "id",
-            "expected either a session's ID or `others`",
-        ));
+        return Err(invalid_field("id", "expected either a session's ID or `others`"));
     }
     let ended = commit(&service.api, call, |state, change| {
         let record = Record::of_caller(state, &call.caller)?;
         if request.others {
             return Ok(sessions::end_all(state, change, record, Some(&call.caller)));
         }
-        Ok(sessions::end_one(
-            state,
-            change,
-            record.principal.id,
-            &request.id,
-        ))
+        Ok(sessions::end_one(state, change, record.principal.id, &request.id))
     });
-    Ok(v1::EndSessionResponse {
-        ended: ended.await?.result as u32,
-    })
+    Ok(v1::EndSessionResponse { ended: ended.await?.result as u32 })
 }
 
 pub(crate) async fn logout(
@@ -145,14 +125,10 @@ pub(crate) async fn logout(
 ) -> Result<v1::LogoutResponse, Status> {
     let (api, call) = (&*service.api, &call);
     let kinds = [TokenKind::Session, TokenKind::Login].into_iter();
-    let session: Vec<String> = kinds
-        .filter_map(|kind| sessions::current(&call.caller, kind))
-        .collect();
+    let session: Vec<String> =
+        kinds.filter_map(|kind| sessions::current(&call.caller, kind)).collect();
     if session.is_empty() {
-        return Err(refused(
-            "not_a_person",
-            "this call does not belong to a login session",
-        ));
+        return Err(refused("not_a_person", "this call does not belong to a login session"));
     }
     let here = || async {
         let ended = commit(api, call, |_, change| {

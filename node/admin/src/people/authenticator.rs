@@ -80,10 +80,7 @@ fn use_code(
         record.person.last_code_step = unused.unwrap_or(record.person.last_code_step);
         unused.is_some()
     } else {
-        let (hash, codes) = (
-            totp::recovery_hash(typed),
-            &mut record.person.recovery_codes,
-        );
+        let (hash, codes) = (totp::recovery_hash(typed), &mut record.person.recovery_codes);
         let found = codes.iter().position(|code| *code == hash);
         found.map(|at| codes.remove(at)).is_some()
     };
@@ -136,10 +133,7 @@ fn set_key(
         let sealed = keys.load().and_then(|ring| seal(&ring, id, &key));
         sealed.map_err(|why| key_unavailable(&why))?
     } else {
-        Authenticator {
-            key: key.into(),
-            ..Default::default()
-        }
+        Authenticator { key: key.into(), ..Default::default() }
     });
     record.person.last_code_step = step;
     Ok(Some(new_recovery_codes(record)))
@@ -204,11 +198,7 @@ pub(crate) async fn generate_key(
         uri += &encoded;
     }
     uri += &parameters;
-    Ok(v1::AuthenticatorKey {
-        qr_rows: qr::encode(&uri),
-        key,
-        uri,
-    })
+    Ok(v1::AuthenticatorKey { qr_rows: qr::encode(&uri), key, uri })
 }
 
 fn describe(state: &AccessState, record: &Record) -> v1::OneTimeCodes {
@@ -261,15 +251,8 @@ pub(crate) async fn enable(
     call: &CallContext,
     request: &v1::EnableOneTimeCodesRequest,
 ) -> Result<v1::RecoveryCodes, Status> {
-    let proof = Proof {
-        code: &request.code,
-        new_key: &request.key,
-    };
-    let given = (
-        request.password.as_str(),
-        "current_code",
-        request.current_code.as_str(),
-    );
+    let proof = Proof { code: &request.code, new_key: &request.key };
+    let given = (request.password.as_str(), "current_code", request.current_code.as_str());
     let enabled = change_own(service, call, given, |state, change, mut record| {
         let why = "the code does not match; check the key in your app, and your device's clock";
         let codes = set_key(service, &mut record, "key", proof)?;

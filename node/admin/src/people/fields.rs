@@ -14,23 +14,13 @@ pub(super) const NAME_BYTES: usize = 200;
 const PHONE_BYTES: usize = 40;
 
 const NUMBER_FORMATS: &[&str] = &["1,234.5", "1.234,5", "1 234,5", "1'234.5", "1,23,456.7"];
-const DATE_FORMATS: &[&str] = &[
-    "D MMM YYYY",
-    "MMM D, YYYY",
-    "DD/MM/YYYY",
-    "MM/DD/YYYY",
-    "DD.MM.YYYY",
-    "YYYY-MM-DD",
-];
+const DATE_FORMATS: &[&str] =
+    &["D MMM YYYY", "MMM D, YYYY", "DD/MM/YYYY", "MM/DD/YYYY", "DD.MM.YYYY", "YYYY-MM-DD"];
 const TIME_FORMATS: &[&str] = &["24h", "12h"];
 
 /// A workspace, or `*`.
 pub(super) fn place(name: &str) -> Result<&str, Status> {
-    if name == EVERYWHERE {
-        Ok(name)
-    } else {
-        workspace(name)
-    }
+    if name == EVERYWHERE { Ok(name) } else { workspace(name) }
 }
 
 /// The form in which addresses are stored and compared.
@@ -45,30 +35,21 @@ pub(super) fn email(given: &str) -> Result<String, Status> {
     if email.len() <= EMAIL_BYTES && is_bare && test_recipient(&email).is_ok() {
         return Ok(email);
     }
-    Err(invalid_field(
-        "email",
-        "expected an email address, such as ada@example.com",
-    ))
+    Err(invalid_field("email", "expected an email address, such as ada@example.com"))
 }
 
 /// One line of at most `limit` bytes, trimmed.
 pub(super) fn line(field: &str, text: &str, limit: usize) -> Result<String, Status> {
     if text.len() > limit || text.contains(char::is_control) {
-        return Err(invalid_field(
-            field,
-            format!("expected one line of at most {limit} bytes"),
-        ));
+        return Err(invalid_field(field, format!("expected one line of at most {limit} bytes")));
     }
     Ok(text.trim().to_owned())
 }
 
 /// Shortens text that is only informative to one line, instead of rejecting it.
 pub(super) fn clipped(text: &str) -> String {
-    let fits = text
-        .char_indices()
-        .take_while(|(at, c)| at + c.len_utf8() <= NAME_BYTES);
-    fits.map(|(_, c)| if c.is_control() { ' ' } else { c })
-        .collect()
+    let fits = text.char_indices().take_while(|(at, c)| at + c.len_utf8() <= NAME_BYTES);
+    fits.map(|(_, c)| if c.is_control() { ' ' } else { c }).collect()
 }
 
 pub(super) fn settings(given: &v1::PersonalSettings) -> Result<v1::PersonalSettings, Status> {
@@ -79,10 +60,7 @@ pub(super) fn settings(given: &v1::PersonalSettings) -> Result<v1::PersonalSetti
         Err(invalid_field(field, format!("expected one of {known:?}")))
     };
     let phone = line("settings.phone", &given.phone, PHONE_BYTES)?;
-    if !phone
-        .chars()
-        .all(|c| c.is_ascii_digit() || "+-(). /x".contains(c))
-    {
+    if !phone.chars().all(|c| c.is_ascii_digit() || "+-(). /x".contains(c)) {
         return Err(invalid_field(
             "settings.phone",
             "expected a phone number, such as +31 20 123 4567",
@@ -103,11 +81,7 @@ pub(super) fn settings(given: &v1::PersonalSettings) -> Result<v1::PersonalSetti
         name: line("settings.name", &given.name, NAME_BYTES)?,
         phone,
         time_zone,
-        number_format: one_of(
-            "settings.number_format",
-            &given.number_format,
-            NUMBER_FORMATS,
-        )?,
+        number_format: one_of("settings.number_format", &given.number_format, NUMBER_FORMATS)?,
         date_format: one_of("settings.date_format", &given.date_format, DATE_FORMATS)?,
         time_format: one_of("settings.time_format", &given.time_format, TIME_FORMATS)?,
     })

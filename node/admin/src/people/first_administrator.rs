@@ -68,10 +68,7 @@ async fn issue(api: &ApiContext, path: &Path) {
             ..AccessChange::default()
         }))
     });
-    if !changed
-        .await
-        .is_ok_and(|state| codes::matcher(&code)(current(&state)))
-    {
+    if !changed.await.is_ok_and(|state| codes::matcher(&code)(current(&state))) {
         return;
     }
     let (page, file) = (codes::invitation_page(api), path.display());

@@ -38,10 +38,7 @@ pub(crate) async fn disable(
             return Err(refused("locks_out", "you cannot disable your own account"));
         }
         record.principal.disabled = true;
-        let leaver = Leaver {
-            record: &record,
-            leaves: &administers,
-        };
+        let leaver = Leaver { record: &record, leaves: &administers };
         let offboarding = leaver.end_issued(state, change, caller, request.revoke_tokens)?;
         let person = record.seen_by(state, caller);
         sessions::end_all(state, change, record, None);

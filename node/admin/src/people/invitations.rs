@@ -22,9 +22,7 @@ pub(super) const INVITATION_HOURS: i64 = 7 * 24;
 const RESET_HOURS: i64 = 24;
 
 pub(super) fn is_cluster_administrator(state: &AccessState, caller: &Caller) -> bool {
-    caller
-        .permissions(state, EVERYWHERE)
-        .contains(Permission::MembersWrite)
+    caller.permissions(state, EVERYWHERE).contains(Permission::MembersWrite)
 }
 
 /// The relay for emails about accounts. The inbox of `dev` delivers nothing, and other people can read it.
@@ -44,10 +42,7 @@ pub(super) async fn send(
     if api.catalog.state().sending.is_paused(EVERYWHERE) {
         return Err("sending is paused for the cluster".to_owned());
     }
-    let email = v1::Email {
-        from: relay.from().to_string(),
-        ..email
-    };
+    let email = v1::Email { from: relay.from().to_string(), ..email };
     let sending = Box::pin(preview::send_test(&relay, "", email));
     match tokio::time::timeout(within, sending).await {
         Ok(sent) => sent.map(drop),
@@ -65,12 +60,7 @@ pub(super) struct Link<'a> {
 
 impl<'a> Link<'a> {
     pub fn new(api: &'a ApiContext, call: &'a CallContext, link_only: bool) -> Link<'a> {
-        Link {
-            api,
-            call,
-            code: codes::generate(),
-            by_email: !link_only && relay(api).is_some(),
-        }
+        Link { api, call, code: codes::generate(), by_email: !link_only && relay(api).is_some() }
     }
 
     /// Makes this the person's only valid link. Whoever sees a link can take the account, so unless it will be emailed,
@@ -80,11 +70,7 @@ impl<'a> Link<'a> {
         if !self.by_email {
             record.require_managed_by(state, caller)?;
         }
-        let hours = if record.person.last_login_at > 0 {
-            RESET_HOURS
-        } else {
-            INVITATION_HOURS
-        };
+        let hours = if record.person.last_login_at > 0 { RESET_HOURS } else { INVITATION_HOURS };
         let keeps_issuer = self.api.catalog.level().has(Feature::Offboarding);
         record.person.invitation = Some(OneTimeCode {
             issuer: keeps_issuer.then(|| issued::issuer(state, caller, &record.principal.grants)),
@@ -134,11 +120,7 @@ impl<'a> Link<'a> {
     }
 
     fn email(&self, record: &Record) -> v1::Email {
-        let sender = self
-            .call
-            .caller
-            .record(&self.api.catalog.access())
-            .map(|p| p.name.clone());
+        let sender = self.call.caller.record(&self.api.catalog.access()).map(|p| p.name.clone());
         let sender = sender.unwrap_or_else(|| "An administrator".to_owned());
         let url = self.url();
         let (subject, text) = if record.person.last_login_at > 0 {
@@ -180,10 +162,7 @@ fn take_link(state: &AccessState, code: &str) -> Result<(Record, OneTimeCode), S
             || (allows_reset && matches(person.password_reset.as_ref()))
     });
     let mut record = found.ok_or_else(unknown_code)?;
-    let links = [
-        record.person.invitation.take(),
-        record.person.password_reset.take(),
-    ];
+    let links = [record.person.invitation.take(), record.person.password_reset.take()];
     let link = links.into_iter().flatten().find(|link| matches(Some(link)));
     let link = link.ok_or_else(unknown_code)?;
     // Whoever saw a link could use it themselves after a demotion. One that was emailed may cover other workspaces too.
@@ -228,11 +207,7 @@ pub(super) fn describe(
     }
     let (record, link) = take_link(state, code)?;
     let person = record.to_proto(state);
-    let kind = if person.last_login_at.is_some() {
-        "reset"
-    } else {
-        "invitation"
-    };
+    let kind = if person.last_login_at.is_some() { "reset" } else { "invitation" };
     Ok(v1::GetInvitationResponse {
         kind: kind.to_owned(),
         email: person.email,
@@ -285,37 +260,24 @@ pub(super) async fn accept(
     // The code is checked first, so that only invited people can make the node hash a password.
     let (invited, _) = invitee(&api.catalog.access(), request)?;
     let names = [invited.email(), invited.name(), &name];
-    let hash = api
-        .logins
-        .passwords
-        .hash("password", &request.password, &names)
-        .await?;
+    let hash = api.logins.passwords.hash("password", &request.password, &names).await?;
     let started = commit(api, call, |state, change| {
         let (mut record, is_first) = invitee(state, request)?;
         if is_first {
-            change.logins = Some(LoginSettings {
-                first_administrator: None,
-                ..state.logins.clone()
-            });
+            change.logins =
+                Some(LoginSettings { first_administrator: None, ..state.logins.clone() });
         }
         record.person.password_hash = hash;
         record.set_name(&name);
         // Whoever knew the old password must not stay logged in.
         let old = sessions::of(state, record.principal.id).into_iter();
-        change
-            .delete_credentials
-            .extend(old.map(|session| session.id.clone()));
+        change.delete_credentials.extend(old.map(|session| session.id.clone()));
         record.person.login_code = None;
-        let proof = Proof {
-            code: &request.one_time_code,
-            new_key: &request.authenticator_key,
-        };
+        let proof = Proof { code: &request.one_time_code, new_key: &request.authenticator_key };
         login::start_with_password(api, call, state, change, record, (proof, device))
     });
     let response = started.await?.result;
-    api.logins
-        .throttle
-        .succeeded(invited.email(), call.caller.address);
+    api.logins.throttle.succeeded(invited.email(), call.caller.address);
     api.logins.reset_throttle.succeeded(invited.email(), None);
     Ok(response)
 }

@@ -72,9 +72,7 @@ impl Leaver<'_> {
 
     /// Records from before feature level 9 have only their creator's name.
     fn issued(&self, issuer: Option<u64>, created_by: &str) -> bool {
-        issuer.map_or(created_by == self.record.email(), |id| {
-            id == self.record.principal.id
-        })
+        issuer.map_or(created_by == self.record.email(), |id| id == self.record.principal.id)
     }
 
     fn end_invitations(
@@ -94,15 +92,9 @@ impl Leaver<'_> {
             let mut workspaces: Vec<String> = withdrawn.map(|offer| offer.workspace).collect();
 
             let link = invited.person.invitation.as_ref();
-            let places = invited
-                .principal
-                .grants
-                .iter()
-                .map(|grant| &grant.workspace);
-            let places: Vec<String> = places
-                .filter(|place| (self.leaves)(place))
-                .cloned()
-                .collect();
+            let places = invited.principal.grants.iter().map(|grant| &grant.workspace);
+            let places: Vec<String> =
+                places.filter(|place| (self.leaves)(place)).cloned().collect();
             if link.is_some_and(|link| self.issued(link.issuer, &invited.principal.created_by))
                 && !places.is_empty()
             {

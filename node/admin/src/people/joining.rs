@@ -125,9 +125,7 @@ pub(crate) async fn list(
         invited_by: offer.invited_by,
         expires_at: offer.expires_at,
     });
-    Ok(v1::ListWorkspaceInvitationsResponse {
-        invitations: invitations.collect(),
-    })
+    Ok(v1::ListWorkspaceInvitationsResponse { invitations: invitations.collect() })
 }
 
 pub(crate) async fn answer(
@@ -143,9 +141,7 @@ pub(crate) async fn answer(
                 && issued::could_grant(state, offer.issuer, &grant_of(offer))
         };
         let offer = find(&record, &request.name);
-        let grant = offer
-            .filter(|offer| !request.accept || is_usable(offer))
-            .map(grant_of);
+        let grant = offer.filter(|offer| !request.accept || is_usable(offer)).map(grant_of);
         let grant = grant.ok_or_else(|| {
             let text = "you have no valid invitation to this workspace; ask its administrator for a new one";
             with_reason(Code::NotFound, "unknown_invitation", text)

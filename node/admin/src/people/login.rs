@@ -103,14 +103,10 @@ pub(crate) async fn options(
     _: v1::GetLoginOptionsRequest,
 ) -> Result<v1::GetLoginOptionsResponse, Status> {
     let state = service.api.catalog.access();
-    let providers = state
-        .logins
-        .providers
-        .iter()
-        .map(|provider| v1::LoginOption {
-            name: provider.name.clone(),
-            title: provider.title.clone(),
-        });
+    let providers = state.logins.providers.iter().map(|provider| v1::LoginOption {
+        name: provider.name.clone(),
+        title: provider.title.clone(),
+    });
     Ok(v1::GetLoginOptionsResponse {
         providers: providers.collect(),
         console_url: service.api.console_url.clone(),
@@ -125,24 +121,14 @@ pub(crate) async fn login(
     request: v1::LoginRequest,
 ) -> Outcome {
     let (api, call, request) = (service, &call, &request);
-    let device = Device {
-        caller: &call.caller,
-        browser: request.cookie,
-        client: &request.client,
-    };
-    start_session(
-        api,
-        call,
-        (rpc::people::Login, request),
-        request.cookie,
-        || {
-            if request.code.is_empty() {
-                Box::pin(with_password(api, call, request, device))
-            } else {
-                Box::pin(with_code(api, call, &request.code, device))
-            }
-        },
-    )
+    let device = Device { caller: &call.caller, browser: request.cookie, client: &request.client };
+    start_session(api, call, (rpc::people::Login, request), request.cookie, || {
+        if request.code.is_empty() {
+            Box::pin(with_password(api, call, request, device))
+        } else {
+            Box::pin(with_code(api, call, &request.code, device))
+        }
+    })
     .await
 }
 
@@ -155,36 +141,17 @@ async fn with_password(
     policy::require_passwords(&api.catalog.access())?;
     let email = fields::normalise(&request.email);
     let known = Record::by_email(&api.catalog.access(), &email);
-    let (id, hash) = known
-        .map(|r| (r.principal.id, r.person.password_hash))
-        .unwrap_or_default();
-    let wrong = || {
-        failed(
-            api,
-            call,
-            "wrong_password",
-            id,
-            "the email address or password is incorrect",
-        )
-    };
+    let (id, hash) = known.map(|r| (r.principal.id, r.person.password_hash)).unwrap_or_default();
+    let wrong =
+        || failed(api, call, "wrong_password", id, "the email address or password is incorrect");
     if !check_password(api, call, &email, &request.password, &hash).await? {
         return Err(wrong());
     }
     let started = commit(api, call, |state, change| {
         // The password may have been reset while it was being verified.
         let record = Record::by_id(state, id).filter(|r| r.person.password_hash == hash);
-        let proof = Proof {
-            code: &request.one_time_code,
-            new_key: &request.authenticator_key,
-        };
-        start_with_password(
-            api,
-            call,
-            state,
-            change,
-            record.ok_or_else(wrong)?,
-            (proof, device),
-        )
+        let proof = Proof { code: &request.one_time_code, new_key: &request.authenticator_key };
+        start_with_password(api, call, state, change, record.ok_or_else(wrong)?, (proof, device))
     });
     Ok(started.await?.result)
 }
@@ -201,10 +168,7 @@ pub(super) fn start_with_password(
     policy::require_passwords(state)?;
     record.require_enabled()?;
     let recovery_codes = authenticator::check_login(api, call, state, &mut record, proof)?;
-    Ok(v1::LoginResponse {
-        recovery_codes,
-        ..sessions::start(state, change, record, device)?
-    })
+    Ok(v1::LoginResponse { recovery_codes, ..sessions::start(state, change, record, device)? })
 }
 
 async fn with_code(
@@ -215,10 +179,7 @@ async fn with_code(
 ) -> Outcome {
     // Otherwise a browser session could renew itself forever.
     if device.browser {
-        return Err(errors::invalid_field(
-            "cookie",
-            "a login code is only for the command line",
-        ));
+        return Err(errors::invalid_field("cookie", "a login code is only for the command line"));
     }
     let matches = codes::matcher(code);
     let started = commit(api, call, |state, change| {
@@ -245,18 +206,10 @@ pub(crate) async fn accept_invitation(
     request: v1::AcceptInvitationRequest,
 ) -> Outcome {
     let (api, call, request) = (service, &call, &request);
-    let device = Device {
-        caller: &call.caller,
-        browser: request.cookie,
-        client: &request.client,
-    };
-    start_session(
-        api,
-        call,
-        (rpc::people::AcceptInvitation, request),
-        request.cookie,
-        || Box::pin(invitations::accept(api, call, request, device)),
-    )
+    let device = Device { caller: &call.caller, browser: request.cookie, client: &request.client };
+    start_session(api, call, (rpc::people::AcceptInvitation, request), request.cookie, || {
+        Box::pin(invitations::accept(api, call, request, device))
+    })
     .await
 }
 
@@ -266,17 +219,9 @@ pub(crate) async fn finish(
     request: v1::FinishLoginRequest,
 ) -> Outcome {
     let (api, call, request) = (service, &call, &request);
-    let device = Device {
-        caller: &call.caller,
-        browser: request.cookie,
-        client: &request.client,
-    };
-    start_session(
-        api,
-        call,
-        (rpc::people::FinishLogin, request),
-        request.cookie,
-        || Box::pin(providers::finish_login(api, call, request, device)),
-    )
+    let device = Device { caller: &call.caller, browser: request.cookie, client: &request.client };
+    start_session(api, call, (rpc::people::FinishLogin, request), request.cookie, || {
+        Box::pin(providers::finish_login(api, call, request, device))
+    })
     .await
 }

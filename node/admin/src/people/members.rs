@@ -24,10 +24,7 @@ pub(super) fn member(
     place: &str,
     person: &str,
 ) -> Result<Record, Status> {
-    let (email, anywhere) = (
-        fields::normalise(person),
-        is_cluster_administrator(state, caller),
-    );
+    let (email, anywhere) = (fields::normalise(person), is_cluster_administrator(state, caller));
     let id = email.parse::<u64>().ok();
     let found = Record::find(state, |principal, _| {
         (principal.name == email || Some(principal.id) == id)
@@ -49,11 +46,7 @@ fn check_grant(
     record: &Record,
     grant: &v1::Grant,
 ) -> Result<bool, Status> {
-    let old = record
-        .principal
-        .grants
-        .iter()
-        .find(|old| old.workspace == grant.workspace);
+    let old = record.principal.grants.iter().find(|old| old.workspace == grant.workspace);
     let involved: Vec<_> = old.into_iter().chain([grant]).cloned().collect();
     caller.may_grant(state, &involved)?;
     if grant.profile == EXTERNAL {
@@ -115,14 +108,9 @@ pub(crate) async fn list(
     call: CallContext,
     request: v1::ListPeopleRequest,
 ) -> Result<v1::ListPeopleResponse, Status> {
-    let (state, place) = (
-        service.api.catalog.access(),
-        fields::place(&request.workspace)?,
-    );
+    let (state, place) = (service.api.catalog.access(), fields::place(&request.workspace)?);
     let members = Record::filter(&state, |principal, _| is_member(principal, place));
-    let mut people: Vec<_> = members
-        .map(|record| record.seen_by(&state, &call.caller))
-        .collect();
+    let mut people: Vec<_> = members.map(|record| record.seen_by(&state, &call.caller)).collect();
     let invited = Record::filter(&state, |principal, person| {
         !person.workspace_invitations.is_empty() && !is_member(principal, place)
     });
@@ -138,10 +126,7 @@ pub(crate) async fn get(
     call: CallContext,
     request: v1::GetPersonRequest,
 ) -> Result<v1::Person, Status> {
-    let (state, place) = (
-        service.api.catalog.access(),
-        fields::place(&request.workspace)?,
-    );
+    let (state, place) = (service.api.catalog.access(), fields::place(&request.workspace)?);
     Ok(member(&state, &call.caller, place, &request.person)?.seen_by(&state, &call.caller))
 }
 
@@ -220,11 +205,7 @@ pub(crate) async fn reset_password(
         // Even an emailed reset locks the person out of all their workspaces.
         record.require_managed_by(state, &call.caller)?;
         if let Some(identity) = record.person.identity.take()
-            && state
-                .logins
-                .providers
-                .iter()
-                .any(|p| p.issuer == identity.issuer)
+            && state.logins.providers.iter().any(|p| p.issuer == identity.issuer)
         {
             let text = format!(
                 "{} logs in through {}; reset the password there",
@@ -233,11 +214,7 @@ pub(crate) async fn reset_password(
             );
             return Err(refused("no_password", text));
         }
-        record
-            .principal
-            .grants
-            .iter_mut()
-            .for_each(|grant| grant.permissions.clear());
+        record.principal.grants.iter_mut().for_each(|grant| grant.permissions.clear());
         record.person.password_hash.clear();
         link.attach(state, &mut record)?;
         sessions::end_all(state, change, record.clone(), None);

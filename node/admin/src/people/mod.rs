@@ -74,10 +74,7 @@ async fn commit<T>(
     let result =
         result.ok_or_else(|| Status::internal("internal error: a change was not prepared"))?;
     let unconfirmed = access::confirm(api, call).await;
-    Ok(Committed {
-        result,
-        unconfirmed,
-    })
+    Ok(Committed { result, unconfirmed })
 }
 
 fn refused(reason: &str, text: impl Into<String>) -> Status {

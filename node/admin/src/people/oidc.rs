@@ -164,10 +164,7 @@ impl Providers {
         let configuration = self.configuration(provider, secrets).await?;
         let tokens = self.redeem(attempt, &configuration, code).await?;
         let token = |name: &str| tokens.get(name).and_then(Value::as_str);
-        let verifier = Verifier {
-            provider,
-            configuration: &configuration,
-        };
+        let verifier = Verifier { provider, configuration: &configuration };
         let id_token = token("id_token").ok_or("it returned no ID token")?;
         let now = clock::wall().0 as f64 / 1e6;
         let verified = verifier.id_token(id_token, &attempt.derive("nonce"), now);

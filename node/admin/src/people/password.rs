@@ -69,9 +69,9 @@ impl Passwords {
         }
         let (password, stored) = (password.to_owned(), stored.to_owned());
         self.run(move || match PasswordHash::new(&stored) {
-            Ok(parsed) => Ok(Argon2::default()
-                .verify_password(password.as_bytes(), &parsed)
-                .is_ok()),
+            Ok(parsed) => {
+                Ok(Argon2::default().verify_password(password.as_bytes(), &parsed).is_ok())
+            }
             Err(_) => hash(&password).map(|_| false),
         })
         .await?
@@ -90,8 +90,7 @@ impl Passwords {
             let _turn = turn;
             work()
         });
-        done.await
-            .map_err(|_| Status::internal("internal error: the password check failed"))
+        done.await.map_err(|_| Status::internal("internal error: the password check failed"))
     }
 }
 
@@ -122,10 +121,7 @@ mod tests {
     async fn only_the_right_password_matches_its_hash() {
         let (passwords, password) = (Passwords::default(), "walrus tandem copper fjord");
         let hash = passwords.hash("password", password, &[]).await.unwrap();
-        assert!(
-            hash.starts_with("$argon2id$v=19$m=19456,t=2,p=1$"),
-            "{hash}"
-        );
+        assert!(hash.starts_with("$argon2id$v=19$m=19456,t=2,p=1$"), "{hash}");
         assert!(passwords.verify(password, &hash).await.unwrap());
         assert!(!passwords.verify("walrus tandem", &hash).await.unwrap());
         assert!(!passwords.verify("", "").await.unwrap());

@@ -67,10 +67,9 @@ pub(crate) async fn update(
     call: &CallContext,
     request: &v1::UpdateLoginPolicyRequest,
 ) -> Result<LoginPolicy, Status> {
-    for (field, seconds) in [
-        ("session_seconds", request.session_seconds),
-        ("idle_seconds", request.idle_seconds),
-    ] {
+    for (field, seconds) in
+        [("session_seconds", request.session_seconds), ("idle_seconds", request.idle_seconds)]
+    {
         if seconds.is_some_and(|seconds| !SECONDS.contains(&seconds)) {
             return Err(invalid_field(field, "expected 5 minutes to 30 days"));
         }
@@ -97,10 +96,7 @@ pub(crate) async fn update(
             };
             return Err(refused("locks_out", text));
         }
-        change.logins = Some(LoginSettings {
-            policy: Some(new),
-            ..state.logins.clone()
-        });
+        change.logins = Some(LoginSettings { policy: Some(new), ..state.logins.clone() });
         enforce(state, change, &new);
         Ok(new)
     });

@@ -28,24 +28,12 @@ const AUDIENCES_PER_PROVIDER: usize = 50;
 const TEXT_BYTES: usize = 1_024;
 
 fn named<'a>(state: &'a AccessState, name: &str) -> Option<&'a LoginProvider> {
-    state
-        .logins
-        .providers
-        .iter()
-        .find(|provider| provider.name == name)
+    state.logins.providers.iter().find(|provider| provider.name == name)
 }
 
 fn required(api: &ApiContext, name: &str) -> Result<LoginProvider, Status> {
-    let missing = || {
-        with_reason(
-            Code::NotFound,
-            "no_provider",
-            "there is no such login provider",
-        )
-    };
-    named(&api.catalog.access(), name)
-        .cloned()
-        .ok_or_else(missing)
+    let missing = || with_reason(Code::NotFound, "no_provider", "there is no such login provider");
+    named(&api.catalog.access(), name).cloned().ok_or_else(missing)
 }
 
 fn validate(api: &ApiContext, given: &LoginProvider) -> Result<LoginProvider, Status> {
@@ -90,22 +78,13 @@ fn validate(api: &ApiContext, given: &LoginProvider) -> Result<LoginProvider, St
         }
     };
     if !given.secret_env.is_empty() && !given.secret_file.is_empty() {
-        return Err(invalid(
-            "secret_file",
-            "name an environment variable or a file, but not both",
-        ));
+        return Err(invalid("secret_file", "name an environment variable or a file, but not both"));
     }
     if given.rules.len() > RULES_PER_PROVIDER {
-        return Err(invalid(
-            "rules",
-            &format!("expected at most {RULES_PER_PROVIDER} rules"),
-        ));
+        return Err(invalid("rules", &format!("expected at most {RULES_PER_PROVIDER} rules")));
     }
     if given.scopes.len() > SCOPES_PER_PROVIDER {
-        return Err(invalid(
-            "scopes",
-            &format!("expected at most {SCOPES_PER_PROVIDER} scopes"),
-        ));
+        return Err(invalid("scopes", &format!("expected at most {SCOPES_PER_PROVIDER} scopes")));
     }
     if given.trusted_audiences.len() > AUDIENCES_PER_PROVIDER {
         return Err(invalid(
@@ -115,30 +94,22 @@ fn validate(api: &ApiContext, given: &LoginProvider) -> Result<LoginProvider, St
     }
     let audiences = given.trusted_audiences.iter();
     let audiences = audiences.map(|audience| filled("trusted_audiences", audience));
-    let rules = given
-        .rules
-        .iter()
-        .enumerate()
-        .map(|(at, rule)| -> Result<_, Status> {
-            let field = |name: &str| format!("rules[{at}].{name}");
-            let place = fields::place(&rule.workspace);
-            Ok(v1::LoginRule {
-                claim: filled(&field("claim"), &rule.claim)?,
-                value: filled(&field("value"), &rule.value)?,
-                workspace: place
-                    .map_err(|_| invalid(&field("workspace"), "expected a workspace's name or *"))?
-                    .to_owned(),
-                profile: filled(&field("profile"), &rule.profile)?,
-            })
-        });
+    let rules = given.rules.iter().enumerate().map(|(at, rule)| -> Result<_, Status> {
+        let field = |name: &str| format!("rules[{at}].{name}");
+        let place = fields::place(&rule.workspace);
+        Ok(v1::LoginRule {
+            claim: filled(&field("claim"), &rule.claim)?,
+            value: filled(&field("value"), &rule.value)?,
+            workspace: place
+                .map_err(|_| invalid(&field("workspace"), "expected a workspace's name or *"))?
+                .to_owned(),
+            profile: filled(&field("profile"), &rule.profile)?,
+        })
+    });
     let scopes = given.scopes.iter().map(|scope| filled("scopes", scope));
     let title = fields::line("provider.title", &given.title, NAME_BYTES)?;
     Ok(LoginProvider {
-        title: if title.is_empty() {
-            name.clone()
-        } else {
-            title
-        },
+        title: if title.is_empty() { name.clone() } else { title },
         issuer: url("issuer", &given.issuer)?,
         client_id: filled("client_id", &given.client_id)?,
         secret_env: text("secret_env", &given.secret_env)?,
@@ -169,8 +140,7 @@ fn check_rules(
             let why = "expected admin, standard, developer, or another profile with at most the permissions of admin";
             invalid_field(&format!("provider.rules[{at}].profile"), why)
         })?;
-        call.caller
-            .may_delegate(&state, permissions, &rule.workspace)?;
+        call.caller.may_delegate(&state, permissions, &rule.workspace)?;
     }
     Ok(())
 }
@@ -181,21 +151,14 @@ fn disconnect(
     change: &mut AccessChange,
     old: &LoginProvider,
 ) -> Result<(), Status> {
-    let uses_it = |person: &Person| {
-        person
-            .identity
-            .as_ref()
-            .is_some_and(|id| id.issuer == old.issuer)
-    };
+    let uses_it =
+        |person: &Person| person.identity.as_ref().is_some_and(|id| id.issuer == old.issuer);
     let has_passwords = !state.login_policy().provider_only;
     let can_log_in = |person: &Person| has_passwords || person.identity.is_some();
     let (locked_out, others): (Vec<_>, Vec<_>) = (state.administrators(clock::wall().0))
         .filter(|principal| principal.person.as_ref().is_none_or(can_log_in))
         .partition(|principal| principal.person.as_ref().is_some_and(uses_it));
-    if let Some(last) = locked_out
-        .first()
-        .filter(|_| state.guarded && others.is_empty())
-    {
+    if let Some(last) = locked_out.first().filter(|_| state.guarded && others.is_empty()) {
         let text = format!(
             "{} logs in through {}, and no other super administrator could log in; first make sure that one can, with a password or another provider",
             last.name, old.name
@@ -239,10 +202,7 @@ pub(crate) async fn put(
         let secrets = api.catalog.secrets(EVERYWHERE);
         let checked = within(call, service.logins.providers.check(&provider, secrets)).await;
         checked.map_err(|why| {
-            refused(
-                "provider_failed",
-                format!("the provider was not saved: {why}"),
-            )
+            refused("provider_failed", format!("the provider was not saved: {why}"))
         })?;
     }
     let saved = commit(api, call, |state, change| {
@@ -252,11 +212,7 @@ pub(crate) async fn put(
         }
         let mut logins = state.logins.clone();
         logins.providers.retain(|other| other.name != provider.name);
-        if let Some(twin) = logins
-            .providers
-            .iter()
-            .find(|other| other.issuer == provider.issuer)
-        {
+        if let Some(twin) = logins.providers.iter().find(|other| other.issuer == provider.issuer) {
             return Err(invalid_field(
                 "provider.issuer",
                 format!("provider {} already has this issuer", twin.name),
@@ -300,9 +256,7 @@ pub(crate) async fn delete(
         change.logins = Some(logins);
         Ok(true)
     });
-    Ok(v1::DeleteProviderResponse {
-        deleted: deleted.await?.result,
-    })
+    Ok(v1::DeleteProviderResponse { deleted: deleted.await?.result })
 }
 
 /// Gives up on a provider in time to explain that to the caller.

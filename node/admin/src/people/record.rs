@@ -25,10 +25,7 @@ impl Record {
             created_by: created_by.to_owned(),
             ..Principal::default()
         };
-        let mut record = Record {
-            principal,
-            person: Person::default(),
-        };
+        let mut record = Record { principal, person: Person::default() };
         record.set_name(name);
         record
     }
@@ -42,10 +39,7 @@ impl Record {
             let person = principal.person.as_ref()?;
             test(principal, person).then(|| Record {
                 person: person.clone(),
-                principal: Principal {
-                    person: None,
-                    ..Principal::clone(principal)
-                },
+                principal: Principal { person: None, ..Principal::clone(principal) },
             })
         })
     }
@@ -66,10 +60,7 @@ impl Record {
     pub fn of_caller(state: &AccessState, caller: &Caller) -> Result<Record, Status> {
         caller.check(state, clock::wall().0)?;
         Record::by_id(state, caller.principal).ok_or_else(|| {
-            super::refused(
-                "not_a_person",
-                "this needs a personal login; run `sojourn login`",
-            )
+            super::refused("not_a_person", "this needs a personal login; run `sojourn login`")
         })
     }
 
@@ -78,10 +69,7 @@ impl Record {
     }
 
     pub fn name(&self) -> &str {
-        self.person
-            .settings
-            .as_ref()
-            .map_or("", |settings| &settings.name)
+        self.person.settings.as_ref().map_or("", |settings| &settings.name)
     }
 
     /// An empty name changes nothing.
@@ -100,11 +88,7 @@ impl Record {
     pub fn require_enabled(&self) -> Result<(), Status> {
         if self.principal.disabled {
             let text = "your account has been disabled; ask an administrator";
-            return Err(with_reason(
-                Code::PermissionDenied,
-                "account_disabled",
-                text,
-            ));
+            return Err(with_reason(Code::PermissionDenied, "account_disabled", text));
         }
         Ok(())
     }
@@ -129,10 +113,9 @@ impl Record {
     }
 
     pub fn save(&self, change: &mut AccessChange) {
-        change.put_principals.push(Principal {
-            person: Some(self.person.clone()),
-            ..self.principal.clone()
-        });
+        change
+            .put_principals
+            .push(Principal { person: Some(self.person.clone()), ..self.principal.clone() });
     }
 
     /// The person with all their grants, as they see themselves.
@@ -166,11 +149,7 @@ impl Record {
         let mut person = self.to_proto(state);
         // Until their first login, the name is what another workspace's administrator may have typed.
         let is_foreign = |grant: &v1::Grant| caller.permissions(state, &grant.workspace).is_empty();
-        let mut own = self
-            .principal
-            .grants
-            .iter()
-            .filter(|grant| grant.workspace != EVERYWHERE);
+        let mut own = self.principal.grants.iter().filter(|grant| grant.workspace != EVERYWHERE);
         if self.person.last_login_at == 0 && own.any(is_foreign) {
             person.settings = Some(Default::default());
         }

@@ -41,20 +41,11 @@ impl Removal {
         let place = fields::place(&request.workspace)?.to_owned();
         let known = Record::by_email(state, &fields::normalise(&request.person));
         if let Some(mut record) = known.filter(|_| !request.delete_account)
-            && !record
-                .principal
-                .grants
-                .iter()
-                .any(|grant| grant.workspace == place)
+            && !record.principal.grants.iter().any(|grant| grant.workspace == place)
             && joining::find(&record, &place).is_some()
         {
             joining::withdraw(&mut record, &place);
-            return Ok(Removal {
-                record,
-                place,
-                deletes_account: false,
-                was_only_invited: true,
-            });
+            return Ok(Removal { record, place, deletes_account: false, was_only_invited: true });
         }
         let mut record = member(state, caller, &place, &request.person)?;
         if request.delete_account {
@@ -117,11 +108,7 @@ impl Removal {
             offboarding: Some(leaver.end_issued(state, change, caller, revoke_tokens)?),
             remaining_workspaces: visible.map(|grant| grant.workspace).collect(),
             has_other_access: !self.deletes_account,
-            provider: if self.was_only_invited {
-                String::new()
-            } else {
-                seen.provider
-            },
+            provider: if self.was_only_invited { String::new() } else { seen.provider },
         })
     }
 }
@@ -145,11 +132,7 @@ fn check(
                 Subject::Alerts => (&mut offboarding.alerts, String::new()),
                 Subject::ExternalReport(..) => continue,
             };
-            list.push(OffboardingItem {
-                workspace: found.workspace,
-                id,
-                title: String::new(),
-            });
+            list.push(OffboardingItem { workspace: found.workspace, id, title: String::new() });
         }
     }
     Ok((removal, response))
@@ -194,15 +177,9 @@ fn add_definitions(
 ) {
     let (catalog, view) = (service.api.catalog.state(), service.api.catalog.newest());
     for name in names {
-        for journey in view
-            .workspace(name)
-            .into_iter()
-            .flat_map(|space| space.journeys.values())
-        {
+        for journey in view.workspace(name).into_iter().flat_map(|space| space.journeys.values()) {
             if !journey.deleted
-                && journey
-                    .open_versions()
-                    .any(|version| mentions(&version.text, email))
+                && journey.open_versions().any(|version| mentions(&version.text, email))
             {
                 offboarding.journeys.push(OffboardingItem {
                     workspace: name.clone(),

@@ -75,10 +75,8 @@ async fn send(api: &ApiContext, call: &CallContext, email: &str) -> Result<(), S
         let Some(mut record) = recipient(state, email) else {
             return Ok(false);
         };
-        record.person.password_reset = Some(OneTimeCode {
-            confirms: true,
-            ..codes::record(&code, LIFETIME)
-        });
+        record.person.password_reset =
+            Some(OneTimeCode { confirms: true, ..codes::record(&code, LIFETIME) });
         record.save(change);
         Ok(true)
     });

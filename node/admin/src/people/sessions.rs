@@ -35,8 +35,7 @@ pub(super) fn last_use(session: &Credential) -> i64 {
 pub(super) fn of(state: &AccessState, person: u64) -> Vec<&Credential> {
     let now = clock::wall().0;
     let all = state.credentials_of(person).map(|found| &**found);
-    all.filter(|session| expiry(session).is_none_or(|at| at > now))
-        .collect()
+    all.filter(|session| expiry(session).is_none_or(|at| at > now)).collect()
 }
 
 /// A person's sessions, newest first.
@@ -57,9 +56,7 @@ pub(super) fn list(state: &AccessState, person: u64, caller: &Caller) -> v1::Lis
             current: Some(&session.id) == current,
         }
     });
-    v1::ListSessionsResponse {
-        sessions: sessions.collect(),
-    }
+    v1::ListSessionsResponse { sessions: sessions.collect() }
 }
 
 /// The ID of the caller's session, if it is of this kind.
@@ -80,11 +77,7 @@ pub(super) fn start(
     record.require_enabled()?;
     let (lifetime, idle_timeout) = lengths(&state.login_policy());
     let (id, now) = (record.principal.id, clock::wall().0);
-    let kind = if device.browser {
-        TokenKind::Session
-    } else {
-        TokenKind::Login
-    };
+    let kind = if device.browser { TokenKind::Session } else { TokenKind::Login };
     let token = token::generate(kind);
     let credential = token::credential(&token, id, now)
         .map_err(|_| Status::internal("internal error: a new token is malformed"))?;
@@ -103,10 +96,7 @@ pub(super) fn start(
     let mut others = of(state, id);
     others.retain(|session| Some(&session.id) != replaced.as_ref());
     others.sort_by_key(|session| std::cmp::Reverse(last_use(session)));
-    let surplus = others
-        .iter()
-        .skip(SESSIONS_PER_PERSON - 1)
-        .map(|s| s.id.clone());
+    let surplus = others.iter().skip(SESSIONS_PER_PERSON - 1).map(|s| s.id.clone());
     change.delete_credentials.extend(surplus.chain(replaced));
 
     record.person.last_login_at = now;
@@ -126,14 +116,10 @@ pub(super) fn end_all(
     mut record: Record,
     keep: Option<&Caller>,
 ) -> usize {
-    let kept = keep
-        .and_then(|caller| caller.credential(state))
-        .map(|c| &c.id);
+    let kept = keep.and_then(|caller| caller.credential(state)).map(|c| &c.id);
     let mut ended = of(state, record.principal.id);
     ended.retain(|session| Some(&session.id) != kept);
-    change
-        .delete_credentials
-        .extend(ended.iter().map(|session| session.id.clone()));
+    change.delete_credentials.extend(ended.iter().map(|session| session.id.clone()));
     // An unused code would start a new session.
     record.person.login_code = None;
     record.person.password_reset = None;
@@ -149,8 +135,6 @@ pub(super) fn end_one(
     id: &str,
 ) -> usize {
     let found = state.credential(id).filter(|c| c.principal == person);
-    change
-        .delete_credentials
-        .extend(found.map(|session| session.id.clone()));
+    change.delete_credentials.extend(found.map(|session| session.id.clone()));
     usize::from(found.is_some())
 }

@@ -72,9 +72,7 @@ pub(super) async fn update(
         let has_changed = !updates.is_empty() || !entry.lift.is_empty();
         Ok(has_changed.then(|| Change::Erasure(ErasureChange { updates, ..entry })))
     };
-    let changed = api
-        .catalog
-        .change_unviewed("sojourn", limits::DEADLINE, prepare);
+    let changed = api.catalog.change_unviewed("sojourn", limits::DEADLINE, prepare);
     changed.await.map_err(errors::not_changed)
 }
 
@@ -84,10 +82,7 @@ fn ids_of(erasures: &[Erasure]) -> Vec<String> {
 
 fn report(result: Result<(), Status>) {
     if let Err(status) = result {
-        tracing::debug!(
-            why = status.message(),
-            "an erasure was interrupted and will continue"
-        );
+        tracing::debug!(why = status.message(), "an erasure was interrupted and will continue");
     }
 }
 
@@ -99,9 +94,7 @@ pub(super) async fn remove_records(service: PrivacyService) {
         owner.turn().await;
         let new = due(api, |e| e.removed_at == 0 && !e.pseudonym.is_empty());
         let each = |erasure: Erasure| async move { report(remove(api, erasure).await) };
-        futures::stream::iter(new)
-            .for_each_concurrent(CONCURRENCY, each)
-            .await;
+        futures::stream::iter(new).for_each_concurrent(CONCURRENCY, each).await;
     }
 }
 
@@ -163,18 +156,11 @@ pub(super) async fn sweep_shards(service: PrivacyService) {
 /// Removes the responses that the reasons of disabled endpoints quote.
 async fn unquote_endpoints(api: &PrivacyService, workspace: &str) -> Result<(), Status> {
     let next = |state: &CatalogState| {
-        let own = state
-            .endpoints
-            .values()
-            .filter(|e| e.workspace == workspace);
-        own.filter_map(quotes::unquoted)
-            .map(Change::PutEndpoint)
-            .next()
+        let own = state.endpoints.values().filter(|e| e.workspace == workspace);
+        own.filter_map(quotes::unquoted).map(Change::PutEndpoint).next()
     };
     while next(&api.catalog.state()).is_some() {
-        let changed = api
-            .catalog
-            .change("sojourn", limits::DEADLINE, |state| Ok(next(state)));
+        let changed = api.catalog.change("sojourn", limits::DEADLINE, |state| Ok(next(state)));
         changed.await.map_err(errors::not_changed)?;
     }
     Ok(())
@@ -233,11 +219,7 @@ async fn sweep(api: &PrivacyService, batch: &[Erasure]) -> Result<(), Status> {
         if erasure.removed_at == 0 {
             erasure.removed_at = until;
         }
-        ErasureChange {
-            workspace: workspace.to_owned(),
-            lift_all: is_whole,
-            ..Default::default()
-        }
+        ErasureChange { workspace: workspace.to_owned(), lift_all: is_whole, ..Default::default() }
     };
     update(api, &ids_of(batch), finish).await
 }
@@ -262,11 +244,7 @@ pub(super) async fn note_purge(api: &PrivacyService, purged: &NodePurged) -> Res
         return Ok(());
     }
     let text = "replicas were moved during the purge, so it must be repeated";
-    Err(errors::with_reason(
-        Code::FailedPrecondition,
-        "refused",
-        text,
-    ))
+    Err(errors::with_reason(Code::FailedPrecondition, "refused", text))
 }
 
 fn all_have_purged(erasure: &Erasure, state: &CatalogState) -> bool {
@@ -308,14 +286,9 @@ pub(super) async fn record_in_backups(service: PrivacyService) {
         let is_missing =
             |l: &stored::ErasureLocation| l.recorded_at == 0 && !failed.contains_key(&l.place);
         let mut places: BTreeMap<String, Vec<Erasure>> = BTreeMap::new();
-        for erasure in due(api, |e| {
-            e.removed_at > 0 && e.locations.iter().any(is_missing)
-        }) {
+        for erasure in due(api, |e| e.removed_at > 0 && e.locations.iter().any(is_missing)) {
             for location in erasure.locations.iter().filter(|l| is_missing(l)) {
-                places
-                    .entry(location.place.clone())
-                    .or_default()
-                    .push(erasure.clone());
+                places.entry(location.place.clone()).or_default().push(erasure.clone());
             }
         }
         for (place, missing) in places {

@@ -23,10 +23,7 @@ pub(super) fn note_terms(erasure: &mut Erasure, found: &Found, state: &CatalogSt
 
 fn add_terms(erasure: &mut Erasure, found: &Found) {
     let mut person = Person::erased_by(erasure);
-    for record in found
-        .values()
-        .filter(|record| record.erased_at < erasure.at)
-    {
+    for record in found.values().filter(|record| record.erased_at < erasure.at) {
         person.extend(&record.terms, &[]);
     }
     erasure.terms = person.terms();
@@ -53,9 +50,7 @@ pub(super) async fn erase_events(
     let (changes, doubtful) = reading(move || Ok(state.hook_data.plan_erasure(&erasures))).await?;
     if !changes.is_empty() {
         let prepare = |_: &CatalogState| Ok(Some(Change::HookData(HookDataChanges { changes })));
-        let changed = api
-            .catalog
-            .change_unviewed("sojourn", limits::DEADLINE, prepare);
+        let changed = api.catalog.change_unviewed("sojourn", limits::DEADLINE, prepare);
         changed.await.map_err(errors::not_changed)?;
     }
     Ok(doubtful)
@@ -98,31 +93,23 @@ pub(super) fn verify(
     let mut counts: BTreeMap<(&str, bool), u64> = BTreeMap::new();
     for kept in state.hook_data.events(workspace) {
         if let Some(how) = kept.concerns(person) {
-            *counts
-                .entry((kept.hook, how.is_certain() && kept.event.at <= until))
-                .or_default() += 1;
+            *counts.entry((kept.hook, how.is_certain() && kept.event.at <= until)).or_default() +=
+                1;
         }
     }
     for ((hook, is_theirs), count) in counts {
         let (total, what) = match is_theirs {
             true => (&mut found.remains, "with their data"),
-            false => (
-                &mut found.mentions,
-                "that are newer or may be someone else's",
-            ),
+            false => (&mut found.mentions, "that are newer or may be someone else's"),
         };
         *total += count;
-        found
-            .notes
-            .push(format!("events of hook {hook} {what}: {count}"));
+        found.notes.push(format!("events of hook {hook} {what}: {count}"));
     }
     for hashed in &erasure.addresses {
         let kept = state.suppression_feed.of_address(workspace, hashed);
         for change in kept.iter().filter(|change| change.at <= until) {
             found.remains += 1;
-            found
-                .notes
-                .push(format!("a suppression event of stream {}", change.stream));
+            found.notes.push(format!("a suppression event of stream {}", change.stream));
         }
     }
     // Nodes clear their catalogues in the background, and have done so by the time of the sweep.
@@ -130,10 +117,7 @@ pub(super) fn verify(
         let mut fields = seen.data.iter().chain(&seen.attributes);
         if fields.any(|field| is_named_after(person, workspace, field, until)) {
             found.remains += 1;
-            found.notes.push(format!(
-                "a field name of {} in the signal catalogue",
-                seen.r#type
-            ));
+            found.notes.push(format!("a field name of {} in the signal catalogue", seen.r#type));
         }
     }
 }
@@ -147,20 +131,9 @@ mod tests {
     fn a_key_that_is_a_plain_word_spares_top_level_fields() {
         let mut person = Person::new("default");
         person.add_identifier(&Identifier::new("user", "admin").unwrap());
-        for (path, expected) in [
-            ("admin", false),
-            ("admin.level", false),
-            ("seen.admin", true),
-        ] {
-            let field = v1::SignalField {
-                path: path.to_owned(),
-                ..Default::default()
-            };
-            assert_eq!(
-                is_named_after(&person, "default", &field, 0),
-                expected,
-                "{path}"
-            );
+        for (path, expected) in [("admin", false), ("admin.level", false), ("seen.admin", true)] {
+            let field = v1::SignalField { path: path.to_owned(), ..Default::default() };
+            assert_eq!(is_named_after(&person, "default", &field, 0), expected, "{path}");
         }
     }
 }

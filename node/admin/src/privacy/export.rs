@@ -50,22 +50,14 @@ pub(crate) async fn export(
     call: CallContext,
     request: v1::ExportCustomerRequest,
 ) -> Result<v1::ExportCustomerResponse, Status> {
-    let subject = Subject::new(
-        api,
-        &request.workspace,
-        request.customer.clone(),
-        request.scope,
-    )?;
+    let subject = Subject::new(api, &request.workspace, request.customer.clone(), request.scope)?;
     let token = request.page_token.as_str();
     if token.is_empty() || token.starts_with(SCANNING) {
         return first_page(&subject, &call, token.trim_start_matches(SCANNING)).await;
     }
     let queue = match token.strip_prefix(QUEUED) {
         Some(queue) => Queue::decode(queue).ok_or_else(page_token::invalid)?,
-        None => Queue {
-            customers: List(vec![subject.id()]),
-            position: page_token::read(token)?,
-        },
+        None => Queue { customers: List(vec![subject.id()]), position: page_token::read(token)? },
     };
     next_page(&subject, &call, queue).await
 }
@@ -81,10 +73,7 @@ async fn first_page(
         Ok(Some(selection)) => selection,
         Ok(None) => {
             let next_page_token = format!("{SCANNING}{}", scan.into_token());
-            return Ok(v1::ExportCustomerResponse {
-                next_page_token,
-                ..Default::default()
-            });
+            return Ok(v1::ExportCustomerResponse { next_page_token, ..Default::default() });
         }
         // During an upgrade, a shard's owner may not know how to scan.
         Err(status)
@@ -96,11 +85,7 @@ async fn first_page(
         Err(status) => return Err(status),
     };
     if !subject.is_known(&selection)? {
-        return Err(with_reason(
-            Code::NotFound,
-            "not_found",
-            subject.unknown(&selection),
-        ));
+        return Err(with_reason(Code::NotFound, "not_found", subject.unknown(&selection)));
     }
     let found = subject.inspect(call, &selection).await?;
     let mut hooks = hook_events::HookExport {
@@ -110,17 +95,11 @@ async fn first_page(
     };
     for record in found.values() {
         hooks.person.extend(&record.terms, &record.addresses);
-        record
-            .readable
-            .iter()
-            .for_each(|address| hooks.person.add_address(address));
+        record.readable.iter().for_each(|address| hooks.person.add_address(address));
     }
     let state = catalog.state();
     let (events, notes) = reading(move || Ok(hooks.run(&state))).await?;
-    let queue = Queue {
-        customers: List(selection.covered.clone()),
-        position: None,
-    };
+    let queue = Queue { customers: List(selection.covered.clone()), position: None };
     let mut page = next_page(subject, call, queue).await?;
     let topics = lines::topics(&catalog.state(), subject.workspace, found.keys());
     let addresses = found.into_values().flat_map(|record| record.readable);
@@ -147,32 +126,18 @@ async fn next_page(
     };
     let (api, space) = (subject.api, subject.workspace);
     let keys = keys_of(subject, call, id).await?;
-    let links = Hex(keys.iter().fold(0_u64, |all, key| {
-        all.rotate_left(1) ^ customer_hash(space, key)
-    }));
+    let links =
+        Hex(keys.iter().fold(0_u64, |all, key| all.rotate_left(1) ^ customer_hash(space, key)));
     let (mut number, cursor) = match queue.position {
         None => (0, String::new()),
         Some(token) if token.links == links => (token.number, token.cursor),
         Some(_) => return Err(changed()),
     };
-    let key = Some(identifier_to(
-        keys.get(number).ok_or_else(page_token::invalid)?,
-    ));
-    let step = Step::Export(ExportRecord {
-        key,
-        cursor,
-        without_suppressions: true,
-    });
-    let page = peer::ask(api, call, space, step)
-        .await?
-        .page
-        .unwrap_or_default();
+    let key = Some(identifier_to(keys.get(number).ok_or_else(page_token::invalid)?));
+    let step = Step::Export(ExportRecord { key, cursor, without_suppressions: true });
+    let page = peer::ask(api, call, space, step).await?.page.unwrap_or_default();
     number += usize::from(page.cursor.is_empty());
-    queue.position = (number < keys.len()).then_some(Token {
-        links,
-        number,
-        cursor: page.cursor,
-    });
+    queue.position = (number < keys.len()).then_some(Token { links, number, cursor: page.cursor });
     if queue.position.is_none() {
         queue.customers.0.remove(0);
     }
@@ -181,11 +146,7 @@ async fn next_page(
         [only] if *only == subject.id() && queue.position.is_some() => queue.position.encode(),
         _ => format!("{QUEUED}{}", queue.encode()),
     };
-    Ok(v1::ExportCustomerResponse {
-        lines: page.lines,
-        next_page_token,
-        ..Default::default()
-    })
+    Ok(v1::ExportCustomerResponse { lines: page.lines, next_page_token, ..Default::default() })
 }
 
 /// The keys of a record and of those that are linked with it.
@@ -196,11 +157,7 @@ async fn keys_of(
 ) -> Result<Vec<Identifier>, Status> {
     let key = match id == subject.id() {
         true => subject.identifier.clone(),
-        false => subject
-            .scan("")?
-            .key_of(call, id)
-            .await?
-            .ok_or_else(changed)?,
+        false => subject.scan("")?.key_of(call, id).await?.ok_or_else(changed)?,
     };
     if !is_on(subject.api, subject.workspace) {
         return Ok(vec![key]);

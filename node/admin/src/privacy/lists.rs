@@ -29,19 +29,13 @@ pub(super) async fn erase(
     row: &v1::EraseRowRequest,
 ) -> Result<v1::EraseRowResponse, Status> {
     // The request may have been forwarded to this node, but its calls to the shards start here.
-    let call = &CallContext {
-        forwarded: false,
-        ..*call
-    };
+    let call = &CallContext { forwarded: false, ..*call };
     let subject = Subject::new(api, &row.workspace, row.customer.clone(), row.scope)?;
     let mut scan = subject.scan(&row.page_token)?;
     let selection = subject.search(call, &mut scan).await?;
     let search_token = scan.into_token();
     let Some(selection) = selection else {
-        return Ok(v1::EraseRowResponse {
-            next_page_token: search_token,
-            ..Default::default()
-        });
+        return Ok(v1::EraseRowResponse { next_page_token: search_token, ..Default::default() });
     };
     // A second run finds the receipt of the first by this ID, and so spares a customer who has signed up again.
     let key = format!("{}\0{}", subject.identifier, row.reason);
@@ -125,8 +119,6 @@ fn omissions(selection: &Selection) -> Option<String> {
         _ if selection.is_partial => Some("the search for other records did not finish".to_owned()),
         0 => None,
         1 => Some("1 record that may be someone else's is kept".to_owned()),
-        count => Some(format!(
-            "{count} records that may be other people's are kept"
-        )),
+        count => Some(format!("{count} records that may be other people's are kept")),
     }
 }

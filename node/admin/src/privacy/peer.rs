@@ -36,17 +36,14 @@ pub(super) async fn ask(
     workspace: &str,
     step: Step,
 ) -> Result<ErasureAnswer, Status> {
-    let request = ErasureRequest {
-        workspace: workspace.to_owned(),
-        step: Some(step.clone()),
-    };
+    let request = ErasureRequest { workspace: workspace.to_owned(), step: Some(step.clone()) };
     let mut answer = ErasureAnswer::default();
     let number = match &step {
         Step::Inspect(record) => api.shards.of(record_id(record)?.hash),
         Step::Erase(erase) => api.shards.of(record_id(&erase.record)?.hash),
-        Step::Export(export) => api
-            .shards
-            .of(RecordId::of_stored(workspace, export.key.as_ref()).hash),
+        Step::Export(export) => {
+            api.shards.of(RecordId::of_stored(workspace, export.key.as_ref()).hash)
+        }
         Step::Sweep(sweep) => sojourn_node_runtime::fields::shard_of(&api.membership, sweep.shard)?,
         Step::Find(find) => sojourn_node_runtime::fields::shard_of(&api.membership, find.shard)?,
         Step::Inactive(find) => {
@@ -70,9 +67,7 @@ pub(super) async fn ask(
         }
     };
     let here = |replica, _| at_owner(api, call, replica, workspace, &step);
-    api.owners
-        .read(call, number, &request, None, here, Ask)
-        .await
+    api.owners.read(call, number, &request, None, here, Ask).await
 }
 
 async fn at_owner(
@@ -123,10 +118,7 @@ pub(crate) async fn ask_node(
     if !api.owners.others().contains(&node) {
         return Err(Status::unavailable("the node is not responding"));
     }
-    let request = ErasureRequest {
-        workspace: String::new(),
-        step: Some(step),
-    };
+    let request = ErasureRequest { workspace: String::new(), step: Some(step) };
     api.owners.forward(node, call, &request, Ask).await
 }
 
@@ -150,9 +142,7 @@ impl ErasuresService {
         let call = CallContext::of(&request)?;
         let ErasureRequest { workspace, step } = request.into_inner();
         let step = step.ok_or_else(|| errors::invalid_field("step", "it is missing"))?;
-        ask(&self.api, &call, &workspace, step)
-            .await
-            .map(Response::new)
+        ask(&self.api, &call, &workspace, step).await.map(Response::new)
     }
 }
 

@@ -71,9 +71,8 @@ pub(super) async fn clear_memory(service: PrivacyService) {
         }
         // This includes erasures that have just settled, because a node that was behind may have sent the names again.
         let changed = cleared.symmetric_difference(&current);
-        let changed: Vec<Erasure> = changed
-            .filter_map(|(id, _)| api.catalog.state().erasures.get(id))
-            .collect();
+        let changed: Vec<Erasure> =
+            changed.filter_map(|(id, _)| api.catalog.state().erasures.get(id)).collect();
         copies::forget_fields(api, &changed);
         cleared = current;
         tokio::time::sleep(TICK).await;
@@ -176,15 +175,11 @@ async fn purge(api: &PrivacyService, erasures: &[Erasure]) -> Result<(), String>
     let until = Instant::now() + CATCH_UP;
     let replicas = api.shards.all();
     for replica in &replicas {
-        let positions = erasures
-            .iter()
-            .filter_map(|e| e.positions.get(usize::from(replica.number)));
+        let positions =
+            erasures.iter().filter_map(|e| e.positions.get(usize::from(replica.number)));
         let position = positions.max().copied().unwrap_or(0);
         if !to_owner::applied(replica, position, until).await {
-            return Err(format!(
-                "its replica of shard {} is still catching up",
-                replica.number
-            ));
+            return Err(format!("its replica of shard {} is still catching up", replica.number));
         }
     }
     let open: Vec<u16> = replicas.iter().map(|replica| replica.number).collect();
@@ -202,23 +197,15 @@ async fn purge(api: &PrivacyService, erasures: &[Erasure]) -> Result<(), String>
     }
     host.release_applied().await?;
     let identities = api.catalog.state().identities.clone();
-    let mentions = offline::mentions(
-        erasures
-            .iter()
-            .filter(|e| identities.contains_key(&e.workspace)),
-    );
+    let mentions =
+        offline::mentions(erasures.iter().filter(|e| identities.contains_key(&e.workspace)));
     let records = erasures.iter().flat_map(|erasure| &erasure.records);
     let has_workspace = erasures.iter().any(|erasure| erasure.pseudonym.is_empty());
     let erased =
         (!has_workspace).then(|| BTreeSet::from_iter(records.filter_map(|id| RecordId::parse(id))));
     let count = api.shards.count();
     let scrubbed = tokio::task::spawn_blocking(move || {
-        history.purge(
-            &stored_shards(&history, &open)?,
-            count,
-            erased.as_ref(),
-            &mentions,
-        )
+        history.purge(&stored_shards(&history, &open)?, count, erased.as_ref(), &mentions)
     });
     scrubbed.await.map_err(|error| error.to_string())??;
     host.scrub().await
@@ -229,9 +216,7 @@ fn stored_shards(history: &Store, open: &[u16]) -> Result<Vec<u16>, String> {
     let mut stored = history.shards().map_err(|e| e.to_string())?;
     stored.extend(history.half_forgotten().map_err(|e| e.to_string())?);
     if let Some(closed) = stored.iter().find(|shard| !open.contains(shard)) {
-        return Err(format!(
-            "it has history of shard {closed}, whose replica is not open"
-        ));
+        return Err(format!("it has history of shard {closed}, whose replica is not open"));
     }
     Ok(stored)
 }

@@ -51,10 +51,7 @@ pub(super) async fn take(api: &PrivacyService) -> Turn<'_> {
             return turn;
         }
         drop((turn, asked));
-        let ahead = others
-            .iter()
-            .filter(|node| **node < api.membership.me)
-            .count();
+        let ahead = others.iter().filter(|node| **node < api.membership.me).count();
         let backoff = LONGEST_BACKOFF.min(started.elapsed() / 50);
         tokio::time::sleep(backoff + PAUSE * (1 + ahead as u32)).await;
     }

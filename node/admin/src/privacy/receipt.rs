@@ -37,10 +37,7 @@ fn nodes(erasure: &Erasure, cluster: &ClusterState) -> Vec<v1::ErasureNode> {
         let node = cluster.nodes.get(&id);
         let removed = node.is_some_and(|node| state_of(node) == v1::NodeState::Removed);
         // A removed node can only have lost data since it purged.
-        let own = erasure
-            .nodes
-            .iter()
-            .find(|listed| listed.node == id && removed);
+        let own = erasure.nodes.iter().find(|listed| listed.node == id && removed);
         let change = own.map(|own| own.change.as_str()).or(change.as_deref());
         v1::ErasureNode {
             node: id,
@@ -75,10 +72,7 @@ fn other_records(erasure: &Erasure) -> Option<String> {
 /// What the cluster cannot do by itself.
 fn todo(erasure: &Erasure, nodes: &[v1::ErasureNode]) -> Vec<String> {
     let mut todo = Vec::from_iter(other_records(erasure).filter(|_| erasure.needs_review));
-    for node in nodes
-        .iter()
-        .filter(|node| node.removed && node.purged_at.is_none())
-    {
+    for node in nodes.iter().filter(|node| node.removed && node.purged_at.is_none()) {
         todo.push(format!(
             "Wipe the disk of {}, which was removed before it had purged.",
             node_label(node.node, &node.name)
@@ -156,18 +150,12 @@ pub(crate) fn of(privacy: &Privacy, erasure: &Erasure, cluster: &ClusterState) -
         _ if !todo.is_empty() && erasure.confirmed_at == 0 => ErasureState::ActionNeeded,
         _ => ErasureState::Complete,
     };
-    let recorded = erasure
-        .locations
-        .iter()
-        .map(|location| location.recorded_at);
+    let recorded = erasure.locations.iter().map(|location| location.recorded_at);
     let completed_at = recorded.fold(erasure.settled_at.max(erasure.confirmed_at), i64::max);
-    let locations = erasure
-        .locations
-        .iter()
-        .map(|location| v1::ErasureLocation {
-            place: location.place.clone(),
-            recorded_at: time(location.recorded_at),
-        });
+    let locations = erasure.locations.iter().map(|location| v1::ErasureLocation {
+        place: location.place.clone(),
+        recorded_at: time(location.recorded_at),
+    });
     let mut receipt = v1::Erasure {
         id: erasure.id.clone(),
         workspace: erasure.workspace.clone(),
@@ -193,8 +181,6 @@ pub(crate) fn of(privacy: &Privacy, erasure: &Erasure, cluster: &ClusterState) -
         inactive_before: erasure.inactive_before,
         customers: erasure.record_counts.len() as u32,
     };
-    privacy
-        .leftovers
-        .add_to(&mut receipt, cluster.restored.as_ref());
+    privacy.leftovers.add_to(&mut receipt, cluster.restored.as_ref());
     receipt
 }

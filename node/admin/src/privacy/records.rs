@@ -52,10 +52,8 @@ pub(super) async fn find(
         let (mut found, mut next) = (Found::new(), BTreeSet::from_iter(start.to_vec()));
         while !next.is_empty() {
             let ids: Vec<String> = next.iter().take(INSPECTED_AT_ONCE).cloned().collect();
-            let asked: Vec<_> = ids
-                .iter()
-                .map(|id| inspect(api, call, workspace, id.clone()))
-                .collect();
+            let asked: Vec<_> =
+                ids.iter().map(|id| inspect(api, call, workspace, id.clone())).collect();
             let records = try_join_all(asked).await?;
             for (id, record) in ids.into_iter().zip(records) {
                 if record.erased_at < at {
@@ -90,13 +88,8 @@ fn extend(list: &mut Vec<String>, more: &[String]) {
 
 /// The hashes of an address, and of each spelling of it that the suppression list has.
 pub(super) fn hashes(state: &CatalogState, workspace: &str, address: &str) -> Vec<String> {
-    let listed = state
-        .suppressions_of(workspace, address)
-        .into_iter()
-        .map(|entry| entry.address);
-    let forms = listed
-        .chain(state.listed_form(workspace, address))
-        .chain([address.to_owned()]);
+    let listed = state.suppressions_of(workspace, address).into_iter().map(|entry| entry.address);
+    let forms = listed.chain(state.listed_form(workspace, address)).chain([address.to_owned()]);
     let hash = |form: String| match is_hashed(&form) {
         true => form,
         false => hashed_address(workspace, &form),
@@ -125,10 +118,8 @@ pub(super) fn absorb(erasure: &mut Erasure, found: &Found, state: &CatalogState)
         erasure.was_unlinked |= record.was_unlinked;
         extend(&mut erasure.addresses, &record.addresses);
         extend(&mut erasure.destinations, &record.destinations);
-        let spellings = record
-            .readable
-            .iter()
-            .flat_map(|address| hashes(state, &erasure.workspace, address));
+        let spellings =
+            record.readable.iter().flat_map(|address| hashes(state, &erasure.workspace, address));
         let spellings: Vec<String> = spellings.collect();
         extend(&mut erasure.addresses, &spellings);
         // A merged record keeps its history, but consent is on the record that it points to.
@@ -163,16 +154,11 @@ pub(super) fn absorb(erasure: &mut Erasure, found: &Found, state: &CatalogState)
 }
 
 fn keep_emails(erasure: &mut Erasure, record: &str, hashes: &[String]) {
-    match erasure
-        .emails
-        .iter_mut()
-        .find(|known| known.record == record)
-    {
+    match erasure.emails.iter_mut().find(|known| known.record == record) {
         Some(known) => extend(&mut known.hashes, hashes),
-        None => erasure.emails.push(RecordEmails {
-            record: record.to_owned(),
-            hashes: hashes.to_vec(),
-        }),
+        None => {
+            erasure.emails.push(RecordEmails { record: record.to_owned(), hashes: hashes.to_vec() })
+        }
     }
 }
 
@@ -194,11 +180,9 @@ pub(super) fn hide_addresses(erasure: &mut Erasure, state: &CatalogState) -> Era
     let (mut lift, mut hashed): (Vec<_>, Vec<_>) = readable.into_iter().unzip();
     // The customer's subscriptions end. The topics that they left stay closed to every address that they had.
     let records = erasure.records.iter().filter_map(|id| RecordId::parse(id));
-    for choice in records.flat_map(|id| {
-        state
-            .suppressions
-            .listed_as(workspace, &choice_key(workspace, id))
-    }) {
+    for choice in
+        records.flat_map(|id| state.suppressions.listed_as(workspace, &choice_key(workspace, id)))
+    {
         if is_lasting(&choice) {
             hashed.push(choice);
             continue;
@@ -216,9 +200,8 @@ pub(super) fn hide_addresses(erasure: &mut Erasure, state: &CatalogState) -> Era
         }));
     }
     // An earlier erasure of the same address may have left a later entry.
-    let earlier = addresses
-        .iter()
-        .flat_map(|address| state.suppressions.listed_as(workspace, address));
+    let earlier =
+        addresses.iter().flat_map(|address| state.suppressions.listed_as(workspace, address));
     for entry in hashed.into_iter().chain(earlier) {
         keep_latest(&mut erasure.suppressions, entry);
     }

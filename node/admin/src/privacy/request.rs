@@ -30,10 +30,7 @@ const FULL_BACKUP_DAYS: i64 = 7;
 
 fn required<'a>(field: &str, text: &'a str, most: usize) -> Result<&'a str, Status> {
     if text.trim().is_empty() || text.len() > most {
-        return Err(errors::invalid_field(
-            field,
-            format!("expected 1 to {most} bytes"),
-        ));
+        return Err(errors::invalid_field(field, format!("expected 1 to {most} bytes")));
     }
     Ok(text)
 }
@@ -50,21 +47,9 @@ pub(crate) async fn erase(
     request: &v1::EraseCustomerRequest,
 ) -> Result<v1::Erasure, Status> {
     // The request may have been forwarded to this node, but its calls to the customer's shards start here.
-    let call = &CallContext {
-        forwarded: false,
-        ..*call
-    };
-    let subject = Subject::new(
-        api,
-        &request.workspace,
-        request.customer.clone(),
-        request.scope,
-    )?;
-    let (space, customer, by) = (
-        subject.workspace,
-        &subject.identifier,
-        actor(&request.actor)?,
-    );
+    let call = &CallContext { forwarded: false, ..*call };
+    let subject = Subject::new(api, &request.workspace, request.customer.clone(), request.scope)?;
+    let (space, customer, by) = (subject.workspace, &subject.identifier, actor(&request.actor)?);
     let id = required("id", &request.id, sojourn_journey::limits::SIGNAL_ID_BYTES)?;
     let reason = required("reason", &request.reason, REASON_BYTES)?;
     refuse_in_reason(reason, &customer.value)?;
@@ -104,10 +89,7 @@ pub(crate) async fn erase(
     }
     loop {
         let state = api.catalog.state();
-        let mut erasure = state
-            .erasures
-            .get(&started.id)
-            .unwrap_or_else(|| started.clone());
+        let mut erasure = state.erasures.get(&started.id).unwrap_or_else(|| started.clone());
         if erasure.removed_at > 0 || Instant::now() + POLL >= call.until {
             // At feature level 8, only this response reports them.
             if let Some(selection) = &selection {
@@ -142,10 +124,7 @@ async fn select(
             "expected the token that ListRecords returned for this identifier",
         )
     })?;
-    let selection = match subject
-        .search(&call.lasting(call.left() * 2 / 3), &mut scan)
-        .await
-    {
+    let selection = match subject.search(&call.lasting(call.left() * 2 / 3), &mut scan).await {
         Ok(Some(selection)) => selection,
         // A large workspace or an unavailable shard must not prevent erasing a customer by their key.
         unfinished => {
@@ -170,10 +149,8 @@ fn note_omissions(erasure: &mut Erasure, subject: &Subject<'_>, selection: &Sele
     if subject.api.catalog.level().has(Feature::ErasureMatching) {
         // Separate people need no review, so the receipt only notes them.
         let separate = selection.separate.len() as u32;
-        let mentions = selection
-            .records
-            .iter()
-            .filter(|one| one.relation() == v1::RecordMatch::Mention);
+        let mentions =
+            selection.records.iter().filter(|one| one.relation() == v1::RecordMatch::Mention);
         erasure.left_out -= separate;
         erasure.others = separate + mentions.count() as u32;
         erasure.separate = selection.separate.concat();
@@ -190,18 +167,11 @@ fn note_omissions(erasure: &mut Erasure, subject: &Subject<'_>, selection: &Sele
 }
 
 fn unknown_customer(subject: &Subject<'_>, selection: &Selection) -> Status {
-    let earlier = subject
-        .api
-        .catalog
-        .state()
-        .erasures
-        .of_record(&subject.id())
-        .next();
+    let earlier = subject.api.catalog.state().erasures.of_record(&subject.id()).next();
     let text = match earlier {
-        Some(erasure) => format!(
-            "{} has already been erased; the receipt is {}",
-            subject.identifier, erasure.id
-        ),
+        Some(erasure) => {
+            format!("{} has already been erased; the receipt is {}", subject.identifier, erasure.id)
+        }
         None => format!(
             "{}; check the spelling, or use --allow-unknown to erase the identifier from backups",
             subject.unknown(selection)
@@ -233,17 +203,11 @@ pub async fn erase_workspace(
         ..Erasure::default()
     };
     let erasure = start(api, call, draft, &records::Found::new()).await?;
-    Ok(receipt::of(
-        &api.privacy,
-        &erasure,
-        &api.catalog.state().cluster,
-    ))
+    Ok(receipt::of(&api.privacy, &erasure, &api.catalog.state().cluster))
 }
 
 fn repeated(state: &CatalogState, draft: &Erasure) -> Option<Erasure> {
-    state
-        .erasures
-        .of_request(&draft.workspace, &draft.request_id)
+    state.erasures.of_request(&draft.workspace, &draft.request_id)
 }
 
 /// Gives a new erasure its ID and time, and the nodes and backup locations that it must reach.
@@ -258,10 +222,10 @@ pub(super) fn schedule(api: &PrivacyService, erasure: &mut Erasure, state: &Cata
         "" => api.membership.cluster.clone(),
         origin => origin.to_owned(),
     };
-    let nodes = state.cluster.present().map(|node| stored::ErasureNode {
-        node: node.id,
-        ..Default::default()
-    });
+    let nodes = state
+        .cluster
+        .present()
+        .map(|node| stored::ErasureNode { node: node.id, ..Default::default() });
     erasure.nodes = nodes.collect();
     let mut places = erasures.locations.clone();
     if let Some(scheduled) = scheduled.map(|location| location.name()) {
@@ -270,10 +234,8 @@ pub(super) fn schedule(api: &PrivacyService, erasure: &mut Erasure, state: &Cata
         places.retain(|place| *place != scheduled);
         places.push(scheduled);
     }
-    let locations = places.into_iter().map(|place| stored::ErasureLocation {
-        place,
-        recorded_at: 0,
-    });
+    let locations =
+        places.into_iter().map(|place| stored::ErasureLocation { place, recorded_at: 0 });
     erasure.locations = locations.collect();
 }
 
@@ -294,10 +256,7 @@ async fn start(
         copies::note_terms(&mut erasure, found, state);
         records::absorb(&mut erasure, found, state);
         let change = records::hide_addresses(&mut erasure, state);
-        Ok(Some(Change::Erasure(ErasureChange {
-            request: Some(erasure.clone()),
-            ..change
-        })))
+        Ok(Some(Change::Erasure(ErasureChange { request: Some(erasure.clone()), ..change })))
     };
     let stored = api.catalog.change_unviewed(&by, call.left(), prepare).await;
     stored.map_err(errors::not_changed)?;
@@ -322,15 +281,12 @@ pub(crate) async fn confirm(
             v1::ErasureState::Complete => return Ok(None),
             _ => {
                 return Err(
-                    "the erasure cannot be confirmed until every node has purged".to_owned(),
+                    "the erasure cannot be confirmed until every node has purged".to_owned()
                 );
             }
         }
         erasure.confirmed_at = clock::wall().0;
-        erasure.confirmed = Some(v1::By {
-            actor: by.to_owned(),
-            reason: reason.to_owned(),
-        });
+        erasure.confirmed = Some(v1::By { actor: by.to_owned(), reason: reason.to_owned() });
         let unreachable = erasure.locations.iter().filter(|l| l.recorded_at == 0);
         let forgotten = unreachable.filter(|_| request.forget_locations);
         Ok(Some(Change::Erasure(ErasureChange {
@@ -342,9 +298,5 @@ pub(crate) async fn confirm(
     let stored = api.catalog.change_unviewed(by, call.left(), prepare).await;
     stored.map_err(errors::not_changed)?;
     let state = api.catalog.state();
-    Ok(receipt::of(
-        &api.privacy,
-        &receipt::find(&state, space, &request.id)?,
-        &state.cluster,
-    ))
+    Ok(receipt::of(&api.privacy, &receipt::find(&state, space, &request.id)?, &state.cluster))
 }

@@ -28,10 +28,7 @@ const MOST_DAYS: u32 = 36_500;
 pub(super) fn paused(state: &CatalogState) -> Vec<v1::HealthProblem> {
     let mut notices = Vec::new();
     for name in state.workspace_names() {
-        let is_open = state
-            .workspaces
-            .get(name)
-            .is_none_or(|w| w.deleted_at.is_none());
+        let is_open = state.workspaces.get(name).is_none_or(|w| w.deleted_at.is_none());
         for (setting, command) in [(CUSTOMERS, "retention"), (HISTORY, "history-retention")] {
             if is_open && Period::saved(state, name, setting) != Period::of(state, name, setting) {
                 let what = format!("the restore paused the {setting} period of workspace {name}");
@@ -53,10 +50,7 @@ fn cutoff(days: u32, now: i64) -> i64 {
 fn validate(days: u32) -> Result<(), Status> {
     match days {
         1..=MOST_DAYS => Ok(()),
-        _ => Err(errors::invalid_field(
-            "days",
-            format!("expected 1 to {MOST_DAYS}"),
-        )),
+        _ => Err(errors::invalid_field("days", format!("expected 1 to {MOST_DAYS}"))),
     }
 }
 
@@ -78,11 +72,7 @@ pub(super) async fn get(
     _: &CallContext,
     request: &v1::GetRetentionRequest,
 ) -> Result<v1::RetentionPolicy, Status> {
-    Ok(policy(
-        &api.catalog.state(),
-        workspace(&request.workspace)?,
-        CUSTOMERS,
-    ))
+    Ok(policy(&api.catalog.state(), workspace(&request.workspace)?, CUSTOMERS))
 }
 
 pub(super) async fn set(
@@ -102,8 +92,7 @@ async fn change(
     let (space, by) = (workspace(&request.workspace)?, actor(&request.actor)?);
     let (days, access) = (request.days, api.catalog.access());
     if days > 0 {
-        call.caller
-            .require(&access, Permission::CustomersErase, space)?;
+        call.caller.require(&access, Permission::CustomersErase, space)?;
         validate(days)?;
     }
     let is_confirmed = preview::confirms(api, space, setting, days, &request.confirmation);

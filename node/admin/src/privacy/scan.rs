@@ -76,11 +76,7 @@ impl<'a> Scan<'a> {
         let (pending, carriers, mentions) = match page_token::read_if(token, |t: &Token| {
             t.subject == subject
         })? {
-            Some(token) => (
-                items(token.pending),
-                items(token.carriers),
-                items(token.mentions),
-            ),
+            Some(token) => (items(token.pending), items(token.carriers), items(token.mentions)),
             None => {
                 let shards = (0..api.shards.count()).map(|shard| Position { shard, after: None });
                 (shards.collect(), Vec::new(), Vec::new())
@@ -89,14 +85,7 @@ impl<'a> Scan<'a> {
         if carriers.len() > CARRIERS || mentions.len() > MENTIONS {
             return Err(page_token::invalid());
         }
-        Ok(Scan {
-            api,
-            workspace,
-            identifier,
-            pending,
-            carriers,
-            mentions,
-        })
+        Ok(Scan { api, workspace, identifier, pending, carriers, mentions })
     }
 
     pub fn into_token(self) -> String {
@@ -122,9 +111,7 @@ impl<'a> Scan<'a> {
     pub async fn advance(&mut self, call: &CallContext) -> Result<bool, Status> {
         let until = Instant::now() + call.left() / 2;
         while !self.is_done() {
-            let due = self
-                .pending
-                .split_off(self.pending.len().saturating_sub(SHARDS_AT_ONCE));
+            let due = self.pending.split_off(self.pending.len().saturating_sub(SHARDS_AT_ONCE));
             let mut asked = Vec::new();
             for position in &due {
                 let request = FindCarriers {
@@ -136,10 +123,8 @@ impl<'a> Scan<'a> {
             }
             let answers = try_join_all(asked).await?;
             for (Position { shard, .. }, found) in due.into_iter().zip(answers) {
-                self.pending.extend(found.next.map(|hash| Position {
-                    shard,
-                    after: Some(Hex(hash)),
-                }));
+                self.pending
+                    .extend(found.next.map(|hash| Position { shard, after: Some(Hex(hash)) }));
                 for record in found.carriers.into_iter().filter_map(|one| one.record) {
                     let id = RecordId::of_stored(self.workspace, record.key.as_ref()).to_string();
                     match record.relation() {
@@ -160,18 +145,11 @@ impl<'a> Scan<'a> {
     /// The records that were found, as they are now, and the person's recent signals that created no record.
     pub async fn results(&self, call: &CallContext) -> Result<CarriersFound, Status> {
         let shards = &self.api.shards;
-        let mut requests: Vec<_> = (0..shards.count())
-            .map(|shard| self.request(shard))
-            .collect();
+        let mut requests: Vec<_> = (0..shards.count()).map(|shard| self.request(shard)).collect();
         for id in self.carriers.iter().chain(&self.mentions) {
-            requests[usize::from(shards.of(record_id(id)?.hash))]
-                .records
-                .push(id.clone());
+            requests[usize::from(shards.of(record_id(id)?.hash))].records.push(id.clone());
         }
-        let asked: Vec<_> = requests
-            .into_iter()
-            .map(|request| self.ask(call, request))
-            .collect();
+        let asked: Vec<_> = requests.into_iter().map(|request| self.ask(call, request)).collect();
         let mut all = CarriersFound::default();
         for found in try_join_all(asked).await? {
             all.carriers.extend(found.carriers);
@@ -218,20 +196,12 @@ pub(super) async fn at_owner(
     let (state, view) = (api.catalog.state(), api.catalog.newest());
     reading(move || {
         let identifier = identifier_from(request.identifier.unwrap_or_default());
-        let definitions = Definitions {
-            workspace: &workspace,
-            state: &state,
-            view: &view,
-        };
+        let definitions = Definitions { workspace: &workspace, state: &state, view: &view };
         let wanted = Wanted::new(definitions, &identifier);
         let found = match request.scan {
-            true => scan_replica(
-                &shard,
-                &workspace,
-                &wanted,
-                request.after,
-                Instant::now() + SLICE,
-            ),
+            true => {
+                scan_replica(&shard, &workspace, &wanted, request.after, Instant::now() + SLICE)
+            }
             false => examine(&shard, &workspace, &wanted, &request.records),
         };
         found.map_err(|error| unreadable(&error))
@@ -263,11 +233,7 @@ pub(super) fn scan_replica(
         })
     })?;
     carriers.extend(mentions);
-    Ok(CarriersFound {
-        carriers,
-        next,
-        signals: Vec::new(),
-    })
+    Ok(CarriersFound { carriers, next, signals: Vec::new() })
 }
 
 fn examine(
@@ -280,9 +246,7 @@ fn examine(
     for id in records.iter().filter_map(|id| RecordId::parse(id)) {
         let (bucket, _) = read::bucket(shard, id.hash)?;
         if let Some(record) = tombstone::find(&bucket, id).filter(|r| r.workspace == workspace) {
-            found
-                .carriers
-                .extend(wanted.examine(shard, id.hash, record)?);
+            found.carriers.extend(wanted.examine(shard, id.hash, record)?);
         }
     }
     for sampled in shard.context.no_match_sample() {
@@ -290,9 +254,7 @@ fn examine(
             && sampled.workspace == workspace
             && wanted.has_sent(&sampled.signal)
         {
-            found
-                .signals
-                .push(lines::signal(sampled.at, &sampled.signal));
+            found.signals.push(lines::signal(sampled.at, &sampled.signal));
         }
     }
     Ok(found)

@@ -40,28 +40,16 @@ pub(super) async fn here(
         let addresses: BTreeSet<&str> = erasure.addresses.iter().map(String::as_str).collect();
         let mut listed = readable_entries(workspace, &state.suppressions, &addresses);
         listed.retain(|(entry, _)| entry.at <= erasure.removed_at);
-        let mut found = v1::ErasureSearch {
-            node,
-            remains: listed.len() as u64,
-            ..Default::default()
-        };
+        let mut found =
+            v1::ErasureSearch { node, remains: listed.len() as u64, ..Default::default() };
         if !listed.is_empty() {
-            found.notes.push(format!(
-                "readable entries of the suppression list: {}",
-                listed.len()
-            ));
+            found.notes.push(format!("readable entries of the suppression list: {}", listed.len()));
         }
         let mut person = Person::erased_by(&erasure);
         person.add_identifier(&identifier);
         copies::verify(&state, &types, &erasure, &person, &mut found);
-        let carried = Wanted::new(
-            Definitions {
-                workspace,
-                state: &state,
-                view: &view,
-            },
-            &identifier,
-        );
+        let carried =
+            Wanted::new(Definitions { workspace, state: &state, view: &view }, &identifier);
         let erased = Person::erased_by(&erasure);
         let is_erased = |id: RecordId| erasure.records.contains(&id.to_string());
         for shard in shards.all() {
@@ -92,9 +80,7 @@ pub(super) async fn here(
                 };
                 // An erasure by key has not listed the people who share the customer's address.
                 let is_another = record.relation() == v1::RecordMatch::Own
-                    && carrier
-                        .identity
-                        .is_some_and(|one| differs_from(&one, &erased));
+                    && carrier.identity.is_some_and(|one| differs_from(&one, &erased));
                 let was_spared = remains
                     && (unnamed > 0 || (has_unnamed && carrier.is_pointer))
                     && carrier.since < erasure.at
@@ -110,9 +96,8 @@ pub(super) async fn here(
                 }
             }
             let records = erasure.records.iter().filter_map(|id| RecordId::parse(id));
-            let records: Vec<RecordId> = records
-                .filter(|id| shards.of(id.hash) == shard.number)
-                .collect();
+            let records: Vec<RecordId> =
+                records.filter(|id| shards.of(id.hash) == shard.number).collect();
             let before = found.remains;
             let searched = search(
                 &shard,
@@ -123,10 +108,9 @@ pub(super) async fn here(
             );
             searched.map_err(|e| unreadable(&e))?;
             if found.remains > before {
-                found.notes.push(format!(
-                    "history in shard {} that has not been purged",
-                    shard.number
-                ));
+                found
+                    .notes
+                    .push(format!("history in shard {} that has not been purged", shard.number));
             }
         }
         Ok(found)
@@ -138,11 +122,7 @@ pub(super) async fn here(
 fn unnamed_separate(api: &ApiContext, erasure: &Erasure, identifier: &Identifier) -> u32 {
     let pseudonym = pseudonym_text(api.catalog.hooks().key(), &erasure.workspace, identifier);
     let was_requested = address_of(identifier).is_some() && pseudonym == erasure.pseudonym;
-    if was_requested && !erasure.needs_review {
-        erasure.left_out
-    } else {
-        0
-    }
+    if was_requested && !erasure.needs_review { erasure.left_out } else { 0 }
 }
 
 /// Reads the store itself, which also has the rows that queries no longer return.
@@ -160,10 +140,7 @@ fn search(
         let record = tombstone::find(&bucket, *id);
         let erased = record.filter(|r| r.erased_at.is_some_and(|at| at.0 >= erasure.at));
         found.remains += u64::from(record.is_some() && erased.is_none());
-        newer_from.insert(
-            *id,
-            erased.map_or(u64::MAX, |r| r.first_index.saturating_sub(1)),
-        );
+        newer_from.insert(*id, erased.map_or(u64::MAX, |r| r.first_index.saturating_sub(1)));
     }
     let mut visit = |hash: u64, record: sojourn_engine::history::Record| {
         let is_theirs = records.iter().any(|id| id.hash == hash);
@@ -171,18 +148,12 @@ fn search(
             found.error = "the search ran out of time before it had read all history".to_owned();
             return;
         }
-        let has_value = record
-            .bytes
-            .windows(value.len().max(1))
-            .any(|window| window == value);
+        let has_value = record.bytes.windows(value.len().max(1)).any(|window| window == value);
         let Some((workspace, id)) = (is_theirs || has_value).then(|| record.owner()).flatten()
         else {
             return;
         };
-        if newer_from
-            .get(&id)
-            .is_some_and(|index| record.index < *index)
-        {
+        if newer_from.get(&id).is_some_and(|index| record.index < *index) {
             // If the record was erased twice, the first erasure's decision is here, but it holds no data.
             let is_erasure =
                 Decision::decode(&record.bytes).is_ok_and(|one| one.erasure().is_some());

@@ -36,10 +36,7 @@ impl PrivacyService {
         let state = api.catalog.state();
         let stored = receipt::find(&state, space, &request.id)?;
         let mut erasure = receipt::of(&self.privacy, &stored, &state.cluster);
-        let brief = CallContext {
-            until: call.until.min(Instant::now() + STATUS_WITHIN),
-            ..*call
-        };
+        let brief = CallContext { until: call.until.min(Instant::now() + STATUS_WITHIN), ..*call };
         let mut asked = Vec::new();
         for node in &mut erasure.nodes {
             if node.purged_at.is_none() && !node.removed {
@@ -58,13 +55,8 @@ impl PrivacyService {
             let customer = identifier("verify", request.verify.clone())?;
             let hashes =
                 address_of(&customer).map(|address| records::hashes(&state, space, &address));
-            let is_covered = stored
-                .records
-                .contains(&RecordId::of(space, &customer).to_string())
-                || hashes
-                    .iter()
-                    .flatten()
-                    .any(|hash| stored.addresses.contains(hash));
+            let is_covered = stored.records.contains(&RecordId::of(space, &customer).to_string())
+                || hashes.iter().flatten().any(|hash| stored.addresses.contains(hash));
             if !is_covered {
                 let why = "this erasure did not cover that identifier";
                 return Err(errors::invalid_field("verify", why));
@@ -87,10 +79,7 @@ impl PrivacyService {
                 });
             }
         }
-        Ok(v1::GetErasureResponse {
-            erasure: Some(erasure),
-            searches: join_all(searches).await,
-        })
+        Ok(v1::GetErasureResponse { erasure: Some(erasure), searches: join_all(searches).await })
     }
 
     pub(crate) async fn list(

@@ -27,9 +27,6 @@ pub(super) fn save(
         workspace: workspace.to_owned(),
         journey: name.to_owned(),
         expected: old.map_or(0, |old| old.revision),
-        save: text.map(|text| CatalogDraft {
-            text,
-            ..CatalogDraft::default()
-        }),
+        save: text.map(|text| CatalogDraft { text, ..CatalogDraft::default() }),
     })
 }

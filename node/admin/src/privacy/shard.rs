@@ -35,11 +35,7 @@ pub(super) async fn inspect(
     let dedup_start = Time(clock::wall().0.saturating_sub(shard.context.dedup_window.0));
     let (state, view) = (api.catalog.state(), api.catalog.newest());
     reading(move || {
-        let definitions = Definitions {
-            workspace: &workspace,
-            state: &state,
-            view: &view,
-        };
+        let definitions = Definitions { workspace: &workspace, state: &state, view: &view };
         erasure::inspect::inspect(&*shard, definitions, id, dedup_start).map_err(|e| unreadable(&e))
     })
     .await
@@ -52,17 +48,11 @@ async fn submit(
     (workspace, key): (&str, Identifier),
     step: Step,
 ) -> Result<bool, Status> {
-    let record = CustomerKey {
-        hash: erasure::hash_of(workspace, &key),
-        workspace: workspace.into(),
-        key,
-    };
+    let record =
+        CustomerKey { hash: erasure::hash_of(workspace, &key), workspace: workspace.into(), key };
     let (tx, reply) = oneshot::channel();
     let input = Arc::new(Input::Link(Box::new(step)));
-    if let Err(undelivered) = shard
-        .customers
-        .submit_inner(record, input, Responder::once(tx))
-    {
+    if let Err(undelivered) = shard.customers.submit_inner(record, input, Responder::once(tx)) {
         undelivered.responder.give(undelivered.reply);
     }
     match tokio::time::timeout_at(call.until, reply).await {

@@ -93,17 +93,12 @@ impl<'a> Subject<'a> {
         scan: &mut Scan<'_>,
     ) -> Result<Option<Selection>, Status> {
         if self.scope == RecordScope::KeyOnly {
-            return self
-                .select(call, CarriersFound::default(), false)
-                .await
-                .map(Some);
+            return self.select(call, CarriersFound::default(), false).await.map(Some);
         }
         if !scan.advance(call).await? {
             return Ok(None);
         }
-        self.select(call, scan.results(call).await?, scan.is_full())
-            .await
-            .map(Some)
+        self.select(call, scan.results(call).await?, scan.is_full()).await.map(Some)
     }
 
     /// The selection when a search has failed: only the customer whom the identifier leads to.
@@ -156,37 +151,24 @@ impl<'a> Subject<'a> {
         let erased_holders = self.erased_holders();
         let holder_erased_at = erased_holders.iter().map(|erasure| erasure.at).max();
         let separate = separate(&candidates, &identities, &erased_holders);
-        let named = candidates
-            .iter()
-            .find(|one| one.record.relation() == RecordMatch::Key);
+        let named = candidates.iter().find(|one| one.record.relation() == RecordMatch::Key);
         let named = named.and_then(|one| identities.get(&name(&one.record)));
         let is_rival = |record: &FoundRecord| {
             let both = named.zip(identities.get(&name(record)));
             both.is_some_and(|(named, own)| own.apart.iter().any(|key| named.owned.contains(key)))
         };
-        let mut selection = Selection {
-            signals: found.signals,
-            is_partial,
-            ..Selection::default()
-        };
+        let mut selection =
+            Selection { signals: found.signals, is_partial, ..Selection::default() };
         if (doubt.is_some() || !separate.is_empty()) && self.scope != RecordScope::All {
             selection.is_shared = true;
             selection.signals.clear();
         }
-        for Candidate {
-            id,
-            mut record,
-            since,
-            details,
-        } in candidates
-        {
+        for Candidate { id, mut record, since, details } in candidates {
             // Repeating an erasure must not take the other person who has the address.
             // After an erasure by key, nothing remains to compare their details with.
             let was_left = erased_at.is_some_and(|at| since < at)
                 || (details.is_distinctive() && holder_erased_at.is_some_and(|at| since < at));
-            let doubt = doubt
-                .as_deref()
-                .or(was_left.then_some("an earlier erasure left it"));
+            let doubt = doubt.as_deref().or(was_left.then_some("an earlier erasure left it"));
             let apart = separate.get(&id).map(String::as_str);
             if doubt.is_none() && apart.is_some() && self.scope != RecordScope::All {
                 selection.separate.extend(ids.remove(&name(&record)));
@@ -200,9 +182,7 @@ impl<'a> Subject<'a> {
                 || (record.relation() == RecordMatch::Possible && self.scope == RecordScope::All);
             if has_it_too && !record.covered {
                 selection.is_shared = true;
-                selection
-                    .others
-                    .extend(record.key.clone().map(identifier_from));
+                selection.others.extend(record.key.clone().map(identifier_from));
             }
             selection.covered.extend(record.covered.then_some(id));
             selection.records.push(record);
@@ -218,11 +198,8 @@ impl<'a> Subject<'a> {
     }
 
     async fn has_events(&self) -> Result<bool, Status> {
-        let (state, person, workspace) = (
-            self.api.catalog.state(),
-            self.person(),
-            self.workspace.to_owned(),
-        );
+        let (state, person, workspace) =
+            (self.api.catalog.state(), self.person(), self.workspace.to_owned());
         reading(move || {
             let mut events = state.hook_data.events(&workspace);
             Ok(events.any(|kept| kept.concerns(&person).is_some_and(Match::is_certain)))
@@ -259,12 +236,7 @@ impl<'a> Subject<'a> {
             why: format!("identifier {}", self.identifier.name),
             covered: true,
         };
-        Ok(Some(Candidate {
-            id: self.id(),
-            record,
-            since: 0,
-            details: Details::default(),
-        }))
+        Ok(Some(Candidate { id: self.id(), record, since: 0, details: Details::default() }))
     }
 
     async fn key_behind(
@@ -280,10 +252,7 @@ impl<'a> Subject<'a> {
     fn doubt(&self, candidates: &[Candidate], is_partial: bool) -> Option<String> {
         // Any other identifier may name a company or a device.
         let most = address_of(&self.identifier).map_or(1, |_| CUSTOMERS_PER_ADDRESS);
-        let count = candidates
-            .iter()
-            .filter(|one| is_certain(&one.record))
-            .count();
+        let count = candidates.iter().filter(|one| is_certain(&one.record)).count();
         (count > most || is_partial).then(|| "several people may share it".to_owned())
     }
 
@@ -296,10 +265,7 @@ impl<'a> Subject<'a> {
         let start = [selection.covered.as_slice(), &[self.id()]].concat();
         let mut found = records::find(self.api, call, self.workspace, &start, i64::MAX).await?;
         let mut person = self.person();
-        selection
-            .others
-            .iter()
-            .for_each(|key| person.add_other(key));
+        selection.others.iter().for_each(|key| person.add_other(key));
         let own = found.entry(self.id()).or_default();
         own.readable.extend(address_of(&self.identifier));
         own.terms.extend(person.terms());
@@ -321,11 +287,7 @@ impl<'a> Subject<'a> {
             return Err(with_reason(Code::FailedPrecondition, "ambiguous", text));
         }
         let is_listed = address_of(&self.identifier).is_some_and(|address| {
-            let entries = self
-                .api
-                .catalog
-                .state()
-                .suppressions_of(self.workspace, &address);
+            let entries = self.api.catalog.state().suppressions_of(self.workspace, &address);
             entries.iter().any(|entry| !is_hashed(&entry.address))
         });
         // A hook remembers the customer of an order even if no journey has stored them.
@@ -340,10 +302,8 @@ impl<'a> Subject<'a> {
 
     /// Says that nobody has the identifier.
     pub fn unknown(&self, selection: &Selection) -> String {
-        let text = format!(
-            "no customer {} exists in workspace {}",
-            self.identifier, self.workspace
-        );
+        let text =
+            format!("no customer {} exists in workspace {}", self.identifier, self.workspace);
         match selection.names(RecordMatch::Mention).as_str() {
             "" => text,
             names => format!("{text}, although other customers mention it: {names}"),
@@ -354,10 +314,7 @@ impl<'a> Subject<'a> {
 impl Selection {
     /// How many customers carry the identifier but are not covered.
     pub fn left_out(&self) -> usize {
-        let possible = self
-            .records
-            .iter()
-            .filter(|one| one.relation() == RecordMatch::Possible);
+        let possible = self.records.iter().filter(|one| one.relation() == RecordMatch::Possible);
         possible.filter(|one| !one.covered).count()
     }
 
@@ -373,9 +330,7 @@ impl Selection {
     fn names(&self, relation: RecordMatch) -> String {
         let mut all = self.records.iter().filter(|one| one.relation() == relation);
         let first = all.by_ref().take(NAMED_IN_ERROR);
-        let first: Vec<String> = first
-            .map(|one| format!("{} ({})", name(one), one.why))
-            .collect();
+        let first: Vec<String> = first.map(|one| format!("{} ({})", name(one), one.why)).collect();
         let more = all.next().map_or("", |_| " and more");
         format!("{}{more}", first.join(", "))
     }
@@ -408,14 +363,9 @@ fn separate(
         Some((one, member))
     });
     let (certain, members): (Vec<_>, Vec<_>) = each.unzip();
-    let others = certain
-        .iter()
-        .zip(&members)
-        .filter(|(_, member)| !member.is_named);
+    let others = certain.iter().zip(&members).filter(|(_, member)| !member.is_named);
     let reasons = others.filter_map(|(one, member)| {
-        let mut later = erased_holders
-            .iter()
-            .filter(|erasure| one.since < erasure.at);
+        let mut later = erased_holders.iter().filter(|erasure| one.since < erasure.at);
         let has_lost_one = later.any(|erasure| match erasure.terms.is_empty() {
             // The kind of key is unknown, so spare the member if the request has another record to cover.
             true => member.is_person() && members.iter().any(|other| other.is_named),
@@ -441,16 +391,8 @@ pub(super) async fn list_records(
     request: &v1::ListRecordsRequest,
 ) -> Result<v1::ListRecordsResponse, Status> {
     // The request may have been forwarded to this node, but its calls to the shards start here.
-    let call = &CallContext {
-        forwarded: false,
-        ..*call
-    };
-    let subject = Subject::new(
-        api,
-        &request.workspace,
-        request.customer.clone(),
-        request.scope,
-    )?;
+    let call = &CallContext { forwarded: false, ..*call };
+    let subject = Subject::new(api, &request.workspace, request.customer.clone(), request.scope)?;
     let mut scan = subject.scan(&request.page_token)?;
     let mut response = v1::ListRecordsResponse::default();
     match subject.search(call, &mut scan).await? {

@@ -32,9 +32,7 @@ pub(super) async fn of_node(
     _: v1::GetNodeKeysRequest,
 ) -> Result<v1::GetNodeKeysResponse, Status> {
     let keys = service.api.catalog.secret_keys().load();
-    Ok(v1::GetNodeKeysResponse {
-        key_ids: keys.map(|keys| keys.ids()).unwrap_or_default(),
-    })
+    Ok(v1::GetNodeKeysResponse { key_ids: keys.map(|keys| keys.ids()).unwrap_or_default() })
 }
 
 /// Loads this node's keys, and checks that the other nodes can decrypt what they encrypt.
@@ -112,10 +110,8 @@ pub(super) async fn rekey(
 ) -> Result<v1::RekeySecretsResponse, Status> {
     let (catalog, by) = (&service.api.catalog, actor(&request.actor)?);
     let keyring = shared(&service.api, call, Confirm::All).await?;
-    let mut response = v1::RekeySecretsResponse {
-        key_id: keyring.current_id(),
-        ..Default::default()
-    };
+    let mut response =
+        v1::RekeySecretsResponse { key_id: keyring.current_id(), ..Default::default() };
     // A node that has just become the owner may not have applied every secret yet, so this goes through the log.
     let mut scopes = BTreeSet::new();
     let collect = |state: &CatalogState| {

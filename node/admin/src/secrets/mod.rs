@@ -29,10 +29,7 @@ pub(crate) fn refused(why: String) -> Status {
 }
 
 fn change(scope: &str, step: Step) -> Change {
-    Change::Secret(SecretChange {
-        workspace: scope.to_owned(),
-        step: Some(step),
-    })
+    Change::Secret(SecretChange { workspace: scope.to_owned(), step: Some(step) })
 }
 
 fn valid_name(name: &str) -> Result<&str, Status> {
@@ -170,8 +167,7 @@ impl SecretsService {
         request: &v1::SetSecretRequest,
     ) -> Result<v1::Secret, Status> {
         let secret = (workspace(&request.workspace)?, request.name.as_str());
-        self.set_in(call, secret, &request.value, &request.actor)
-            .await
+        self.set_in(call, secret, &request.value, &request.actor).await
     }
 
     async fn set_cluster(
@@ -180,8 +176,7 @@ impl SecretsService {
         request: &v1::SetClusterSecretRequest,
     ) -> Result<v1::Secret, Status> {
         let secret = (EVERYWHERE, request.name.as_str());
-        self.set_in(call, secret, &request.value, &request.actor)
-            .await
+        self.set_in(call, secret, &request.value, &request.actor).await
     }
 
     async fn remove(
@@ -190,8 +185,7 @@ impl SecretsService {
         request: &v1::RemoveSecretRequest,
     ) -> Result<v1::RemoveSecretResponse, Status> {
         let secret = (workspace(&request.workspace)?, request.name.as_str());
-        self.remove_in(call, secret, request.force, &request.actor)
-            .await
+        self.remove_in(call, secret, request.force, &request.actor).await
     }
 
     async fn remove_cluster(
@@ -200,7 +194,6 @@ impl SecretsService {
         request: &v1::RemoveClusterSecretRequest,
     ) -> Result<v1::RemoveSecretResponse, Status> {
         let secret = (EVERYWHERE, request.name.as_str());
-        self.remove_in(call, secret, request.force, &request.actor)
-            .await
+        self.remove_in(call, secret, request.force, &request.actor).await
     }
 }

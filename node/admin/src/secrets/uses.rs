@@ -27,10 +27,7 @@ pub(super) fn by_secret(state: &CatalogState, scope: &str) -> BTreeMap<String, V
         let Some(secret) = stored_name(file) else {
             return;
         };
-        let user = SecretUse {
-            kind: kind.to_owned(),
-            name: name.to_owned(),
-        };
+        let user = SecretUse { kind: kind.to_owned(), name: name.to_owned() };
         let users = found.entry(secret.to_owned()).or_default();
         if !users.contains(&user) {
             users.push(user);

@@ -46,9 +46,7 @@ impl WorkspacesService {
                     editor: record.actor.clone(),
                     edited_at: record.at,
                 };
-                response
-                    .definitions
-                    .insert(record.journey.clone(), definition);
+                response.definitions.insert(record.journey.clone(), definition);
             }
         }
         Ok(response)
@@ -61,10 +59,7 @@ impl WorkspacesService {
     ) -> Result<v1::RecordAppliedResponse, Status> {
         let (space, by) = (workspace(&request.workspace)?, actor(&request.actor)?);
         let mut fingerprints = request.fingerprints.clone();
-        if fingerprints
-            .iter()
-            .any(|(id, new)| id.len() + new.len() > RECORD_BYTES)
-        {
+        if fingerprints.iter().any(|(id, new)| id.len() + new.len() > RECORD_BYTES) {
             let why = format!("expected at most {RECORD_BYTES} bytes in each entry");
             return Err(errors::invalid_field("fingerprints", why));
         }

@@ -58,9 +58,7 @@ impl WorkspacesService {
                 record.unwrap_or_else(|| with_defaults(name))
             })
             .filter(|record| request.include_deleted || !is_closed(record));
-        Ok(v1::ListWorkspacesResponse {
-            workspaces: records.collect(),
-        })
+        Ok(v1::ListWorkspacesResponse { workspaces: records.collect() })
     }
 
     pub(super) async fn get(

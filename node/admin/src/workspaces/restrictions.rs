@@ -54,11 +54,8 @@ impl WorkspacesService {
         let api = self.api.clone();
         reading(move || {
             Ok(v1::SetRestrictionsResponse {
-                warnings: [
-                    blocked_senders(&api, &record),
-                    blocked_endpoints(&api, &record),
-                ]
-                .concat(),
+                warnings: [blocked_senders(&api, &record), blocked_endpoints(&api, &record)]
+                    .concat(),
                 workspace: Some(record),
             })
         })

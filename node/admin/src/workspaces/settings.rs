@@ -16,10 +16,7 @@ pub(super) fn apply(
         return Ok(());
     };
     // Pending actions and test data must never cross between a sandbox and production.
-    if settings
-        .sandbox
-        .is_some_and(|sandbox| sandbox != record.sandbox)
-    {
+    if settings.sandbox.is_some_and(|sandbox| sandbox != record.sandbox) {
         let why = "this is fixed when a workspace is created; create another workspace and copy the journeys to it";
         return Err(invalid_field("settings.sandbox", why));
     }
@@ -38,9 +35,7 @@ pub(super) fn apply(
     if let Some(list) = &settings.allowed_origins {
         record.allowed_origins = origins(&list.origins)?;
     }
-    record.record_everything = settings
-        .record_everything
-        .unwrap_or(record.record_everything);
+    record.record_everything = settings.record_everything.unwrap_or(record.record_everything);
     record.audit_reads = settings.audit_reads.unwrap_or(record.audit_reads);
     Ok(())
 }
@@ -71,10 +66,8 @@ pub(super) fn apply_quotas(
 fn line(field: &str, text: &str) -> Result<String, Status> {
     let text = text.trim();
     if text.len() > limits::WORKSPACE_TEXT_BYTES || text.chars().any(char::is_control) {
-        let expected = format!(
-            "expected one line of at most {} bytes",
-            limits::WORKSPACE_TEXT_BYTES
-        );
+        let expected =
+            format!("expected one line of at most {} bytes", limits::WORKSPACE_TEXT_BYTES);
         return Err(invalid_field(field, expected));
     }
     Ok(text.to_owned())

@@ -89,10 +89,7 @@ async fn put(
 ) -> Result<(), Status> {
     let changed = api.catalog.change(ACTOR, limits::DEADLINE, |state| {
         Ok(prepare(state).map(|workspace| {
-            Change::Workspace(WorkspaceChange {
-                kind: kind.into(),
-                workspace: Some(workspace),
-            })
+            Change::Workspace(WorkspaceChange { kind: kind.into(), workspace: Some(workspace) })
         }))
     });
     changed.await.map(drop).map_err(errors::not_changed)

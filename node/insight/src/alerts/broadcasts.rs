@@ -18,10 +18,7 @@ pub(super) fn stopped(state: &CatalogState, workspace: &str, now: Time) -> Vec<(
             Some(at) if now < Time(at).plus(DROPPED_FOR) => AlertKind::Late,
             Some(_) => return None,
         };
-        let count = Count {
-            count: 1,
-            unverified: false,
-        };
+        let count = Count { count: 1, unverified: false };
         Some(((kind, journey_name(&broadcast.name)), count))
     });
     counts.collect()

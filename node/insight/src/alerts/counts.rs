@@ -92,15 +92,13 @@ async fn of_shard(
     }
     let state = shard.context.state.lock();
     let overridden = state.counters.0.iter().filter(|(_, t)| t.overrides > 0);
-    counts.extend(
-        overridden.map(|((workspace, journey, _), tally)| AlertCount {
-            workspace: workspace.clone(),
-            kind: AlertKind::Overrides.into(),
-            subject: journey.clone(),
-            count: tally.overrides,
-            unverified: false,
-        }),
-    );
+    counts.extend(overridden.map(|((workspace, journey, _), tally)| AlertCount {
+        workspace: workspace.clone(),
+        kind: AlertKind::Overrides.into(),
+        subject: journey.clone(),
+        count: tally.overrides,
+        unverified: false,
+    }));
     Ok(GetAlertCountsResponse { counts, incomplete })
 }
 

@@ -193,9 +193,8 @@ async fn deliver(api: &ApiContext, due: &Due) {
     };
     // Giving up here would send the notification again.
     while api.membership.coordinates() {
-        let changed = api
-            .catalog
-            .change_unviewed(ACTOR, limits::DEADLINE, |state| Ok(record(state)));
+        let changed =
+            api.catalog.change_unviewed(ACTOR, limits::DEADLINE, |state| Ok(record(state)));
         if changed.await.is_ok() {
             return;
         }
@@ -229,11 +228,7 @@ async fn attempt(api: &ApiContext, due: &Due) -> AlertNotification {
         match content.send(api, workspace, &id, &to).await {
             Ok(()) => (NotificationState::Sent, String::new()),
             Err(error) if backoff.is_last(notification.attempts) => {
-                tracing::warn!(
-                    workspace,
-                    alert = alert.id,
-                    "an alert notification was given up"
-                );
+                tracing::warn!(workspace, alert = alert.id, "an alert notification was given up");
                 (NotificationState::Failed, error)
             }
             Err(error) => {

@@ -18,11 +18,7 @@ pub struct Checks {
 impl Checks {
     /// Counts a check, which is skipped if any data is missing.
     pub fn count(&self, is_complete: bool) {
-        let counter = if is_complete {
-            &self.complete
-        } else {
-            &self.skipped
-        };
+        let counter = if is_complete { &self.complete } else { &self.skipped };
         counter.fetch_add(1, Ordering::Relaxed);
     }
 }

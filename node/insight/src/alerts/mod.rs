@@ -73,9 +73,7 @@ async fn watch((api, checks): (Arc<ApiContext>, Arc<metrics::Checks>)) {
     let mut checker = Checker::default();
     let mut last: Option<Instant> = None;
     loop {
-        owner
-            .turn_or(|| (checker, last) = (Checker::default(), None))
-            .await;
+        owner.turn_or(|| (checker, last) = (Checker::default(), None)).await;
         if last.is_some_and(|at| at.elapsed() < interval(&api.catalog.state())) {
             continue;
         }
@@ -130,9 +128,7 @@ impl Checker {
             if change.is_some() {
                 // This node's copy may be behind, so decide again on the committed state.
                 let prepare = |state: &CatalogState| Ok(decide(state).0.map(Change::Alerts));
-                let changed = api
-                    .catalog
-                    .change_unviewed(ACTOR, limits::DEADLINE, prepare);
+                let changed = api.catalog.change_unviewed(ACTOR, limits::DEADLINE, prepare);
                 changed.await.map_err(errors::not_changed)?;
             }
             self.streaks.insert(workspace.clone(), streaks);

@@ -92,10 +92,8 @@ pub(super) fn take(
             total: if is_new { 0 } else { total },
             increases: Vec::new(),
         });
-        let count = Count {
-            count: note_overrides(&mut history, total, period, now),
-            unverified: false,
-        };
+        let count =
+            Count { count: note_overrides(&mut history, total, period, now), unverified: false };
         baselines.overrides.insert(journey.name.clone(), history);
         if !rule.disabled {
             readings.insert(subject, compare(count, &rule));
@@ -104,10 +102,8 @@ pub(super) fn take(
 
     for (kind, is_needed) in watch.signal_types() {
         let subject = (AlertKind::Silence, kind.to_owned());
-        let mut cadence = old.signals.remove(kind).unwrap_or(SignalCadence {
-            since: now,
-            ..Default::default()
-        });
+        let mut cadence =
+            old.signals.remove(kind).unwrap_or(SignalCadence { since: now, ..Default::default() });
         let last_signal = (observation.last_seen)(kind).max(cadence.last_seen);
         if let Some(at) = last_signal {
             // The arrival that resolves an alert must survive the loss of the signal catalogue.

@@ -18,11 +18,7 @@ pub(crate) fn register(registry: &mut Registry<'_>) {
     });
     registry.subscriptions.add(recipients::subscriptions);
     let checks = Arc::<metrics::Checks>::default();
-    registry.add_job(Job::restartable(
-        "alert_checks",
-        &(api.clone(), checks.clone()),
-        watch,
-    ));
+    registry.add_job(Job::restartable("alert_checks", &(api.clone(), checks.clone()), watch));
     registry.add_job(Job::restartable("alert_notifications", &api, deliver::run));
     registry.add_metrics(move |scrape| metrics::collect(scrape, &api, &checks));
 }

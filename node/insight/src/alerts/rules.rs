@@ -24,12 +24,7 @@ fn default_rule(kind: AlertKind) -> AlertRule {
         AlertKind::Overrides => (5, 7 * 86_400),
         AlertKind::Silence | AlertKind::Unspecified => (0, 0),
     };
-    AlertRule {
-        kind: kind.into(),
-        threshold,
-        period_seconds,
-        ..Default::default()
-    }
+    AlertRule { kind: kind.into(), threshold, period_seconds, ..Default::default() }
 }
 
 /// What applies where a workspace's settings say nothing.

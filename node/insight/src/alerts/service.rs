@@ -27,9 +27,7 @@ impl AlertsService {
         let record = state.alerts.of(space);
         let all = record.alerts.iter();
         let wanted = all.filter(|alert| request.include_resolved || alert.resolved_at.is_none());
-        let mut alerts: Vec<_> = wanted
-            .map(|alert| text::describe(&state, space, alert))
-            .collect();
+        let mut alerts: Vec<_> = wanted.map(|alert| text::describe(&state, space, alert)).collect();
         alerts.sort_by_key(|alert| (alert.resolved_at.map(Reverse), Reverse(alert.id)));
         Ok(v1::ListAlertsResponse { alerts })
     }
@@ -49,11 +47,8 @@ impl AlertsService {
     ) -> Result<v1::AlertSettingsResponse, Status> {
         let (space, by) = (workspace(&request.workspace)?, actor(&request.actor)?);
         let missing = || errors::invalid_field("settings", "this field is required");
-        let new = validate::settings(
-            &self.api,
-            space,
-            request.settings.clone().ok_or_else(missing)?,
-        )?;
+        let new =
+            validate::settings(&self.api, space, request.settings.clone().ok_or_else(missing)?)?;
         let mut conflict = false;
         let changed = self.api.catalog.change_unviewed(by, call.left(), |state| {
             let record = state.alerts.of(space);
@@ -98,10 +93,7 @@ impl AlertsService {
             let (state, error) = match sent.await {
                 Ok(Ok(())) => (NotificationState::Sent, String::new()),
                 Ok(Err(error)) => (NotificationState::Failed, error),
-                Err(_) => (
-                    NotificationState::Failed,
-                    "no response before the deadline".to_owned(),
-                ),
+                Err(_) => (NotificationState::Failed, "no response before the deadline".to_owned()),
             };
             v1::AlertNotification {
                 recipient: Some(to),

@@ -97,9 +97,5 @@ pub(crate) fn describe(state: &CatalogState, workspace: &str, alert: &Alert) -> 
             ),
         ),
     };
-    Alert {
-        title,
-        description,
-        ..alert.clone()
-    }
+    Alert { title, description, ..alert.clone() }
 }

@@ -82,20 +82,11 @@ pub(super) fn advance(
     }
 
     let is_pending = |n: &AlertNotification| n.state() == NotificationState::Pending;
-    let resolved = record
-        .alerts
-        .iter()
-        .filter(|a| !a.notifications.iter().any(is_pending));
-    let mut resolved: Vec<_> = resolved
-        .filter_map(|a| Some((a.resolved_at?, a.id)))
-        .collect();
+    let resolved = record.alerts.iter().filter(|a| !a.notifications.iter().any(is_pending));
+    let mut resolved: Vec<_> = resolved.filter_map(|a| Some((a.resolved_at?, a.id))).collect();
     resolved.sort_unstable();
     resolved.truncate(resolved.len().saturating_sub(limits::ALERTS_RESOLVED));
-    Outcome {
-        put,
-        remove: resolved.into_iter().map(|(_, id)| id).collect(),
-        streaks,
-    }
+    Outcome { put, remove: resolved.into_iter().map(|(_, id)| id).collect(), streaks }
 }
 
 fn update(alert: &mut Alert, reading: &Reading) {
@@ -144,10 +135,7 @@ mod tests {
                 '.' => Condition::Healthy,
                 _ => Condition::Unclear,
             };
-            let reading = Reading {
-                condition,
-                ..Default::default()
-            };
+            let reading = Reading { condition, ..Default::default() };
             let readings = Readings::from([((AlertKind::Failures, "email".into()), reading)]);
             let outcome = advance(&record, &readings, &streaks, at * minute);
             for alert in outcome.put {

@@ -24,11 +24,7 @@ pub(super) fn settings(
 ) -> Result<AlertSettings, Status> {
     for (field, found, limit) in [
         ("settings.rules", new.rules.len(), limits::ALERT_RULES),
-        (
-            "settings.recipients",
-            new.recipients.len(),
-            limits::ALERT_RECIPIENTS,
-        ),
+        ("settings.recipients", new.recipients.len(), limits::ALERT_RECIPIENTS),
     ] {
         if found > limit {
             let why = format!("there are {found}, but the limit is {limit}");
@@ -62,8 +58,7 @@ pub(super) fn settings(
             check_subject(view, rule).map_err(invalid)?;
         }
     }
-    new.rules
-        .sort_by(|a, b| (a.kind, &a.subject).cmp(&(b.kind, &b.subject)));
+    new.rules.sort_by(|a, b| (a.kind, &a.subject).cmp(&(b.kind, &b.subject)));
 
     for (i, mut to) in std::mem::take(&mut new.recipients).into_iter().enumerate() {
         if !old.recipients.contains(&to) {
@@ -120,9 +115,9 @@ fn check_subject(view: Option<&WorkspaceView>, rule: &AlertRule) -> Result<(), S
             let mut stages = compiled.flat_map(|compiled| &compiled.stages);
             match stages.any(|s| s.name == stage && s.stalled_after.is_some()) {
                 true => Ok(()),
-                false => Err(format!(
-                    "journey {group} has no stage {stage:?} with `stalled_after`"
-                )),
+                false => {
+                    Err(format!("journey {group} has no stage {stage:?} with `stalled_after`"))
+                }
             }
         }
         (AlertKind::Stalled | AlertKind::Overrides, _) => journey(subject).map(drop),
@@ -145,9 +140,9 @@ fn check_subject(view: Option<&WorkspaceView>, rule: &AlertRule) -> Result<(), S
                 )),
             }
         }
-        _ if subject.contains(|c: char| c.is_whitespace() || c == '*') => Err(format!(
-            "{subject:?} is not a signal type; expected one such as shop.order.paid"
-        )),
+        _ if subject.contains(|c: char| c.is_whitespace() || c == '*') => {
+            Err(format!("{subject:?} is not a signal type; expected one such as shop.order.paid"))
+        }
         _ => Ok(()),
     }
 }
@@ -169,7 +164,7 @@ fn check_recipient(
     let definition = definition.filter(|definition| !definition.operations.is_empty());
     if definition.is_none() && !(to.operation.is_empty() && to.inputs.is_empty()) {
         return Err(
-            "only an endpoint that defines operations takes an operation and inputs".to_owned(),
+            "only an endpoint that defines operations takes an operation and inputs".to_owned()
         );
     }
     if to.endpoint.is_empty() {
@@ -184,7 +179,5 @@ fn check_recipient(
         text.or_insert_with(|| crate::alerts::deliver::TEXT.to_owned());
     }
     let notice = Content::test(api, workspace).notice("test", to);
-    notice
-        .preview(&api.endpoints.sender(workspace, endpoint))
-        .map(drop)
+    notice.preview(&api.endpoints.sender(workspace, endpoint)).map(drop)
 }

@@ -105,11 +105,7 @@ fn step_title(plan: &Plan, step: &Step) -> String {
 }
 
 fn heading(label: impl Into<String>, kind: CardHeadingKind) -> CardHeading {
-    CardHeading {
-        label: label.into(),
-        kind: kind.into(),
-        ..Default::default()
-    }
+    CardHeading { label: label.into(), kind: kind.into(), ..Default::default() }
 }
 
 fn named(label: impl Into<String>) -> CardHeading {
@@ -130,12 +126,7 @@ fn records(count: Option<u64>, condition: &Value) -> Option<CardRecords> {
 }
 
 fn cell(value: Option<f64>, unit: CardUnit, records: Option<CardRecords>) -> CardCell {
-    CardCell {
-        value,
-        unit: unit.into(),
-        records,
-        ..Default::default()
-    }
+    CardCell { value, unit: unit.into(), records, ..Default::default() }
 }
 
 /// A number of paths.

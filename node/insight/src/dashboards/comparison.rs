@@ -87,11 +87,7 @@ impl Comparison {
 
     /// The days of the earlier period.
     pub fn period(&self) -> Period {
-        Period {
-            first: Some(self.earlier.0),
-            last: Some(self.earlier.1),
-            basis: Basis::Dates,
-        }
+        Period { first: Some(self.earlier.0), last: Some(self.earlier.1), basis: Basis::Dates }
     }
 
     /// The instant at which the earlier period is cut.
@@ -115,9 +111,7 @@ impl Comparison {
             }
             _ => grain.shift(self.earlier.0, grain.between(first, day)),
         };
-        (grain.start(self.earlier.0)..=self.earlier.1)
-            .contains(&found)
-            .then_some(found)
+        (grain.start(self.earlier.0)..=self.earlier.1).contains(&found).then_some(found)
     }
 
     /// Whether the current period covers as much of the unit that starts on `day` as the earlier period covers of the one
@@ -178,11 +172,8 @@ mod tests {
             2025-03-01 | yesterday | 2025-02-27 | 2024-02-28";
         for case in cases.trim().lines() {
             let parts: Vec<&str> = case.split('|').map(str::trim).collect();
-            let found = [Compare::Previous, Compare::Year].map(|compare| {
-                compared(parts[1], compare, parts[0])
-                    .expect(case)
-                    .to_string()
-            });
+            let found = [Compare::Previous, Compare::Year]
+                .map(|compare| compared(parts[1], compare, parts[0]).expect(case).to_string());
             assert_eq!(found[..], parts[2..], "{case}");
         }
         for period in ["all", "..2026-01-01", "2026-03-11..2026-03-12"] {
@@ -194,10 +185,9 @@ mod tests {
     #[test]
     fn the_cut_keeps_its_local_time_when_the_clocks_change() {
         let zone = TimeZone::get("Europe/Amsterdam").expect("a zone");
-        for (today, until) in [
-            ("2026-03-29", "2026-03-28T09:30:00Z"),
-            ("2026-03-30", "2026-03-29T08:30:00Z"),
-        ] {
+        for (today, until) in
+            [("2026-03-29", "2026-03-28T09:30:00Z"), ("2026-03-30", "2026-03-29T08:30:00Z")]
+        {
             let comparison = compared("today", Compare::Previous, today).expect(today);
             assert_eq!(comparison.until(&zone), until.parse().ok());
         }

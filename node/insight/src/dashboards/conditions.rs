@@ -41,27 +41,17 @@ impl Conditions {
 /// Reads a dashboard's `exclude`.
 pub(super) fn exclusions(written: &[Value]) -> Result<Vec<Conditions>, String> {
     let read = |one: &Value| {
-        let one = Conditions::deserialize(one)
-            .ok()
-            .filter(|one| !one.is_empty());
+        let one = Conditions::deserialize(one).ok().filter(|one| !one.is_empty());
         let one =
             one.ok_or("expected properties with their values, such as { event.test: true }")?;
         one.validate()?;
-        if one
-            .properties()
-            .any(|property| matches!(property, Property::Variable(_)))
-        {
-            return Err(
-                "variables belong to single cards; use event.FIELD or customer.ATTRIBUTE"
-                    .to_owned(),
-            );
+        if one.properties().any(|property| matches!(property, Property::Variable(_))) {
+            return Err("variables belong to single cards; use event.FIELD or customer.ATTRIBUTE"
+                .to_owned());
         }
         Ok(one)
     };
-    written
-        .iter()
-        .map(|one| read(one).map_err(|why: String| format!("exclude: {why}")))
-        .collect()
+    written.iter().map(|one| read(one).map_err(|why: String| format!("exclude: {why}"))).collect()
 }
 
 fn describe(wanted: &Value) -> String {

@@ -97,14 +97,10 @@ impl Plan {
         let own = [&self.card.conditions, &self.card.term_conditions];
         let own = own.into_iter().filter(|one| !one.is_empty());
         let filters = self.setting.filters.iter().map(|one| one.conditions());
-        let each = own
-            .map(|one| json!(one))
-            .chain(filters)
-            .filter_map(|mut one| {
-                one.as_object_mut()?
-                    .retain(|name, _| self.is_of_purchases(name) == of_purchases);
-                Some(one).filter(is_set)
-            });
+        let each = own.map(|one| json!(one)).chain(filters).filter_map(|mut one| {
+            one.as_object_mut()?.retain(|name, _| self.is_of_purchases(name) == of_purchases);
+            Some(one).filter(is_set)
+        });
         each.collect()
     }
 

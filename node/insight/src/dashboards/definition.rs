@@ -198,17 +198,13 @@ impl Dashboard {
     pub fn read(text: &str) -> Result<Dashboard, String> {
         let (bytes, limit) = (text.len(), limits::DASHBOARD_BYTES);
         if bytes > limit {
-            return Err(format!(
-                "the dashboard has {bytes} bytes; the limit is {limit}"
-            ));
+            return Err(format!("the dashboard has {bytes} bytes; the limit is {limit}"));
         }
         let dashboard: Dashboard =
             serde_saphyr::from_str(text).map_err(|error| syntax::explain(text, &error))?;
         let (cards, limit) = (dashboard.cards.len(), limits::DASHBOARD_CARDS);
         if cards > limit {
-            return Err(format!(
-                "the dashboard has {cards} cards; the limit is {limit}"
-            ));
+            return Err(format!("the dashboard has {cards} cards; the limit is {limit}"));
         }
         let periods = |card: &Card| 1 + usize::from(card.compared(dashboard.compare).is_some());
         let reports = |card: &Card| match card.kind {
@@ -349,13 +345,8 @@ impl Card {
     pub fn needs_whole_paths(&self) -> bool {
         let of_paths =
             |axis: &str| axis.starts_with("begun_") || ["next", "first", "last"].contains(&axis);
-        let per_event = [
-            Metric::Paths,
-            Metric::Customers,
-            Metric::Events,
-            Metric::Sum,
-            Metric::Mean,
-        ];
+        let per_event =
+            [Metric::Paths, Metric::Customers, Metric::Events, Metric::Sum, Metric::Mean];
         let is_timeless = |key: &String| ["vars", "where", "version"].contains(&key.as_str());
         let mut conditions = self.filter.iter().filter_map(Value::as_object);
         matches!(self.kind, Kind::Funnel | Kind::TimeToConvert | Kind::Cohort)

@@ -44,10 +44,7 @@ pub(crate) async fn render(
     at: jiff::Timestamp,
 ) -> Result<Rendered, Status> {
     let dashboard = super::parse(super::saved(api, workspace, name)?).await?;
-    let overrides = Overrides {
-        only_selected: true,
-        ..overrides
-    };
+    let overrides = Overrides { only_selected: true, ..overrides };
     let result = super::run(api, call, workspace, dashboard, overrides, at).await?;
     let link = format!("{}/w/{workspace}/analytics/{name}", api.console_url);
     Ok(Rendered {
@@ -95,21 +92,13 @@ struct Job {
 
 impl Job {
     async fn attempt(&self) -> Result<(), Status> {
-        let started = self
-            .update(|schedule| schedule.start_attempt(now()))
-            .await?;
+        let started = self.update(|schedule| schedule.start_attempt(now())).await?;
         let Some(report) = started.and_then(|schedule| schedule.latest) else {
             return Ok(());
         };
         let call = CallContext::internal().lasting(limits::DEADLINE_MAX);
         let dashboard = (self.workspace.as_str(), self.name.as_str());
-        let rendered = render(
-            &self.api,
-            &call,
-            dashboard,
-            Overrides::default(),
-            report.due_at,
-        );
+        let rendered = render(&self.api, &call, dashboard, Overrides::default(), report.due_at);
         let message = match Box::pin(rendered).await {
             Ok(rendered) if rendered.is_complete || report.attempts > PATIENT_ATTEMPTS => {
                 Ok(rendered.message)
@@ -154,10 +143,9 @@ impl Job {
             // A guest who has joined gets reports only for as long as they have access.
             schedule.guests.retain(|guest| !is_reader || guest != to);
             let (progress, error) = match message {
-                _ if !is_allowed => (
-                    Progress::Withheld,
-                    "this person can no longer view the workspace's reports",
-                ),
+                _ if !is_allowed => {
+                    (Progress::Withheld, "this person can no longer view the workspace's reports")
+                }
                 Err(error) => (Progress::Pending, error.as_str()),
                 Ok(_) => (Progress::Claimed, UNCONFIRMED),
             };

@@ -182,10 +182,7 @@ fn selection(headings: &[&CardHeading], limit: usize) -> Vec<usize> {
     if count <= limit {
         return (0..count).collect();
     }
-    match headings
-        .iter()
-        .any(|one| one.kind() == CardHeadingKind::Time)
-    {
+    match headings.iter().any(|one| one.kind() == CardHeadingKind::Time) {
         true => (count - limit..count).collect(),
         false => (0..limit - 1).chain([count - 1]).collect(),
     }

@@ -7,9 +7,8 @@ use sojourn_journey::feature::Feature;
 use sojourn_paths::Property;
 
 const CALCULATION_KEYS: [&str; 4] = ["compare", "formula", "terms", "unit"];
-const PROPERTY_KEYS: [&str; 8] = [
-    "filters", "where", "split_at", "channel", "of", "start", "return", "messages",
-];
+const PROPERTY_KEYS: [&str; 8] =
+    ["filters", "where", "split_at", "channel", "of", "start", "return", "messages"];
 
 /// Older nodes reject a key even if it is empty, which only the dashboard's `text` shows.
 pub(super) fn needed(dashboard: &Dashboard, text: &str) -> Vec<Feature> {
@@ -42,9 +41,7 @@ fn has_new_operator(value: &Value, is_condition: bool) -> bool {
             is_condition && (key == "not" || key == "contains")
                 || has_new_operator(value, is_condition || key == "where" || key == "vars")
         }),
-        Value::Array(items) => items
-            .iter()
-            .any(|item| has_new_operator(item, is_condition)),
+        Value::Array(items) => items.iter().any(|item| has_new_operator(item, is_condition)),
         _ => false,
     }
 }

@@ -42,9 +42,7 @@ impl Selection {
 pub(super) fn read(dashboard: &Dashboard) -> Result<Vec<Selection>, String> {
     let (count, limit) = (dashboard.filters.len(), limits::DASHBOARD_FILTERS);
     if count > limit {
-        return Err(format!(
-            "the dashboard has {count} filters; the limit is {limit}"
-        ));
+        return Err(format!("the dashboard has {count} filters; the limit is {limit}"));
     }
     let mut all: Vec<Selection> = Vec::new();
     for (filter, number) in dashboard.filters.iter().zip(1..) {
@@ -124,11 +122,7 @@ impl Menu {
         }
         let has_more_sources = requests.len() > limits::FILTER_SOURCES;
         requests.truncate(limits::FILTER_SOURCES);
-        Menu {
-            filter: filter.clone(),
-            requests,
-            has_more_sources,
-        }
+        Menu { filter: filter.clone(), requests, has_more_sources }
     }
 
     /// `results` has an entry for each request. A source that cannot be read fails its cards, which say why.

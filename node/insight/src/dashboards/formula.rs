@@ -15,17 +15,9 @@ pub(crate) struct Term {
     metric: Option<Metric>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub variable: Option<String>,
-    #[serde(
-        default,
-        deserialize_with = "names",
-        skip_serializing_if = "Vec::is_empty"
-    )]
+    #[serde(default, deserialize_with = "names", skip_serializing_if = "Vec::is_empty")]
     pub activities: Vec<String>,
-    #[serde(
-        default,
-        rename = "where",
-        skip_serializing_if = "Conditions::is_empty"
-    )]
+    #[serde(default, rename = "where", skip_serializing_if = "Conditions::is_empty")]
     pub conditions: Conditions,
 }
 
@@ -54,18 +46,14 @@ impl Term {
 /// Parses a card's formula, and checks that it uses exactly the card's terms.
 pub(super) fn read(card: &Card) -> Result<Option<Formula>, String> {
     if card.formula.is_some() == card.terms.is_empty() {
-        return Err(
-            "`terms` defines the names in a `formula`; set both keys or neither".to_owned(),
-        );
+        return Err("`terms` defines the names in a `formula`; set both keys or neither".to_owned());
     }
     let Some(source) = &card.formula else {
         return Ok(None);
     };
     let (terms, limit) = (card.terms.len(), limits::FORMULA_TERMS);
     if terms > limit {
-        return Err(format!(
-            "the formula has {terms} terms; the limit is {limit}"
-        ));
+        return Err(format!("the formula has {terms} terms; the limit is {limit}"));
     }
     if card.metric.is_some() || card.variable.is_some() || !card.activities.is_empty() {
         let why = "with a formula, `metric`, `variable` and `activities` belong to its terms; move them there";
@@ -79,9 +67,9 @@ pub(super) fn read(card: &Card) -> Result<Option<Formula>, String> {
         ));
     }
     match card.terms.keys().find(|name| !used.contains(name)) {
-        Some(name) => Err(format!(
-            "the formula does not use the term `{name}`; use it or remove it"
-        )),
+        Some(name) => {
+            Err(format!("the formula does not use the term `{name}`; use it or remove it"))
+        }
         None => Ok(Some(formula)),
     }
 }

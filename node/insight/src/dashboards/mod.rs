@@ -167,10 +167,7 @@ pub(crate) async fn run(
         for report in &mut reports {
             overrides.audience.clone_into(&mut report.audience);
         }
-        let request = v1::PathReportsRequest {
-            workspace: workspace.to_owned(),
-            reports,
-        };
+        let request = v1::PathReportsRequest { workspace: workspace.to_owned(), reports };
         let reports = crate::paths::reports(api, call, request);
         results.extend(Box::pin(reports).await?.results);
     }
@@ -227,17 +224,11 @@ fn assemble(
             }
             let mut card = calculation.result(&reports)?;
             card.warnings.extend(unknown.iter().cloned());
-            room = room
-                .checked_sub(card.encoded_len())
-                .ok_or(cards::TOO_MANY_CELLS)?;
+            room = room.checked_sub(card.encoded_len()).ok_or(cards::TOO_MANY_CELLS)?;
             Ok(card)
         });
         response.cards.push(match card {
-            Ok(card) => v1::CardResult {
-                title: blank.title,
-                r#type: blank.r#type,
-                ..card
-            },
+            Ok(card) => v1::CardResult { title: blank.title, r#type: blank.r#type, ..card },
             Err(error) => v1::CardResult { error, ..blank },
         });
     }

@@ -128,10 +128,7 @@ impl Plan {
 
     /// The plan for another card with the same data source and period.
     pub fn with_card(&self, card: Card) -> Plan {
-        Plan {
-            card,
-            ..self.clone()
-        }
+        Plan { card, ..self.clone() }
     }
 
     /// The plan for the same card in the earlier period.
@@ -164,18 +161,9 @@ impl Plan {
                 || ["first", "version"].contains(&axis)
         };
         let counts_starts = matches!(card.metric(), Metric::Paths | Metric::Customers)
-            && !matches!(
-                card.kind,
-                Kind::Funnel | Kind::TimeToConvert | Kind::Attribution
-            )
-            && card
-                .all_conditions()
-                .all(|one| one.properties().all(|p| is_of_customer(&p)))
-            && self
-                .setting
-                .filters
-                .iter()
-                .all(|one| is_of_customer(&one.property))
+            && !matches!(card.kind, Kind::Funnel | Kind::TimeToConvert | Kind::Attribution)
+            && card.all_conditions().all(|one| one.properties().all(|p| is_of_customer(&p)))
+            && self.setting.filters.iter().all(|one| is_of_customer(&one.property))
             && card.activities.is_empty()
             && card.filter.is_empty()
             && card.axes().all(is_fixed);

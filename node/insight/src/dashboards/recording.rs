@@ -24,14 +24,9 @@ fn reads_signals(card: &Card) -> bool {
 
 /// The activities that a card names.
 fn named(card: &Card) -> BTreeSet<String> {
-    let filters = Vec::from_iter(
-        card.filter
-            .iter()
-            .filter_map(|filter| Filter::deserialize(filter).ok()),
-    );
-    let names = [&card.activities, &card.goals, &card.channels]
-        .into_iter()
-        .flatten();
+    let filters =
+        Vec::from_iter(card.filter.iter().filter_map(|filter| Filter::deserialize(filter).ok()));
+    let names = [&card.activities, &card.goals, &card.channels].into_iter().flatten();
     names
         .chain(card.all_steps().flat_map(|step| step.activities()))
         .chain(card.terms.values().flat_map(|term| &term.activities))
@@ -46,10 +41,7 @@ fn named(card: &Card) -> BTreeSet<String> {
 
 /// The types to record for a dashboard. A path definition records its own.
 pub(super) fn signal_types(dashboard: &Dashboard) -> Vec<String> {
-    let cards = dashboard
-        .cards
-        .iter()
-        .filter(|card| reads_signals(card) && card.paths.is_none());
+    let cards = dashboard.cards.iter().filter(|card| reads_signals(card) && card.paths.is_none());
     Vec::from_iter(cards.flat_map(named).collect::<BTreeSet<_>>())
 }
 
@@ -94,10 +86,7 @@ pub(super) async fn complete_earlier(service: paths::PathsService) {
 
 /// A warning if signals that a plan would count have been discarded since its period began.
 pub(super) fn warning(api: &ApiContext, plan: &Plan) -> Option<String> {
-    let (card, setting) = (
-        Some(&plan.card).filter(|card| reads_signals(card))?,
-        &plan.setting,
-    );
+    let (card, setting) = (Some(&plan.card).filter(|card| reads_signals(card))?, &plan.setting);
     let start = start_of(plan);
     let definition = card.paths.as_ref().and_then(|name| {
         let saved = paths::definitions::get(api, &setting.workspace, name).ok()?;

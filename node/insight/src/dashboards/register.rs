@@ -10,11 +10,7 @@ use sojourn_node_runtime::rpcs;
 pub(crate) fn register(registry: &mut Registry<'_>, paths: PathsService) {
     registry.add_job(Job::restartable("scheduled_reports", &paths, delivery::run));
     registry.add_job(Job::restartable("dashboard_warming", &paths, warming::run));
-    registry.add_job(Job::restartable(
-        "dashboard_types",
-        &paths,
-        recording::complete_earlier,
-    ));
+    registry.add_job(Job::restartable("dashboard_types", &paths, recording::complete_earlier));
     registry.subscriptions.add(recipients::subscriptions);
     let api = registry.api.clone();
     rpcs!(registry, DashboardsService { api, paths } => dashboards {

@@ -50,9 +50,7 @@ impl Timing {
         Ok(Timing {
             every: asked.every.clone(),
             at: at.ok_or_else(|| invalid("at", "expected a time of day such as 08:00"))?,
-            day: day
-                .filter(|day| *day <= days)
-                .ok_or_else(|| invalid("day", expected))?,
+            day: day.filter(|day| *day <= days).ok_or_else(|| invalid("day", expected))?,
             time_zone,
         })
     }
@@ -155,14 +153,7 @@ impl Schedule {
         if let Some(latest) = &mut latest {
             latest.deliveries.retain(|one| to.contains(&one.to));
         }
-        Schedule {
-            to,
-            guests,
-            removed: Vec::new(),
-            timing,
-            next_at,
-            latest,
-        }
+        Schedule { to, guests, removed: Vec::new(), timing, next_at, latest }
     }
 
     /// Whether an address is a recipient.
@@ -224,10 +215,7 @@ impl Schedule {
             return;
         }
         let due_at = self.timing.latest_by(now);
-        let has_report = self
-            .latest
-            .as_ref()
-            .is_some_and(|report| report.due_at == due_at);
+        let has_report = self.latest.as_ref().is_some_and(|report| report.due_at == due_at);
         if self.is_misdated(now) || (has_report && self.next_at <= now) {
             self.next_at = self.timing.next_after(now);
         } else if self.next_at <= now {

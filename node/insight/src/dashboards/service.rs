@@ -121,12 +121,7 @@ impl DashboardsService {
         let current = all.get(space, &name);
         let position = catalog.state().position;
         if current.is_some_and(|stored| stored.revision == position) {
-            lagging(
-                &self.api,
-                position,
-                call.until.min(Instant::now() + SPREAD_TIME),
-            )
-            .await;
+            lagging(&self.api, position, call.until.min(Instant::now() + SPREAD_TIME)).await;
         }
         Ok(v1::PutDashboardResponse {
             saved,
@@ -182,8 +177,7 @@ impl DashboardsService {
         }
         let text = if request.text.is_empty() {
             let access = self.api.catalog.access();
-            call.caller
-                .require(&access, Permission::ReportsRead, space)?;
+            call.caller.require(&access, Permission::ReportsRead, space)?;
             dashboards::saved(&self.api, space, &request.name)?
         } else {
             request.text.clone()
@@ -196,15 +190,7 @@ impl DashboardsService {
             filters: &request.filters,
             ..Default::default()
         };
-        dashboards::run(
-            &self.paths,
-            &call,
-            space,
-            dashboard,
-            overrides,
-            dashboards::now(),
-        )
-        .await
+        dashboards::run(&self.paths, &call, space, dashboard, overrides, dashboards::now()).await
     }
 
     pub(super) async fn send(
@@ -240,15 +226,9 @@ impl DashboardsService {
             let sent = tokio::time::timeout_at(call.until, sending).await;
             let late = "the relay did not respond in time; the email may still arrive";
             let error = sent.unwrap_or_else(|_| Err(late.to_owned())).err();
-            v1::DashboardDelivery {
-                to,
-                sent: error.is_none(),
-                error: error.unwrap_or_default(),
-            }
+            v1::DashboardDelivery { to, sent: error.is_none(), error: error.unwrap_or_default() }
         };
-        Ok(v1::SendDashboardResponse {
-            deliveries: join_all(to.into_iter().map(send)).await,
-        })
+        Ok(v1::SendDashboardResponse { deliveries: join_all(to.into_iter().map(send)).await })
     }
 
     pub(super) async fn schedule(

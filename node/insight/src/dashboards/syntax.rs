@@ -27,15 +27,12 @@ pub(super) fn explain(text: &str, error: &Error) -> String {
             "there is a no-break space (U+00A0) here, but YAML needs an ordinary space; replace it"
                 .to_owned()
         }
-        Error::SerdeUnknownField {
-            field, expected, ..
-        } => format!("unknown key `{field}`; use one of {}", expected.join(", ")),
-        Error::SerdeUnknownVariant {
-            variant, expected, ..
-        } => format!(
-            "{subject} cannot be {variant:?}; use one of {}",
-            expected.join(", ")
-        ),
+        Error::SerdeUnknownField { field, expected, .. } => {
+            format!("unknown key `{field}`; use one of {}", expected.join(", "))
+        }
+        Error::SerdeUnknownVariant { variant, expected, .. } => {
+            format!("{subject} cannot be {variant:?}; use one of {}", expected.join(", "))
+        }
         Error::SerdeMissingField { field, .. } => format!("`{field}` is missing"),
         Error::DuplicateMappingKey { key, .. } => match key {
             Some(key) => format!("`{key}` appears twice; keep one"),
@@ -88,8 +85,6 @@ fn key_before(text: &str, (line, column): (u64, u64)) -> Option<String> {
         before.push(':');
     }
     let key = before.trim_end().strip_suffix(':')?.trim_end_matches('"');
-    let key = key
-        .rsplit(|c: char| !c.is_alphanumeric() && c != '_')
-        .next();
+    let key = key.rsplit(|c: char| !c.is_alphanumeric() && c != '_').next();
     key.filter(|key| !key.is_empty()).map(str::to_owned)
 }

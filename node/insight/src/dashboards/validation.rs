@@ -149,10 +149,9 @@ impl Card {
             Metric::Wait | Metric::Duration => {
                 (CardUnit::Seconds, "a time, so its `unit` must be duration")
             }
-            Metric::Paths | Metric::Customers | Metric::Events | Metric::DropOffs => (
-                CardUnit::Count,
-                "a count, so its `unit` can only have `suffix` and `decimals`",
-            ),
+            Metric::Paths | Metric::Customers | Metric::Events | Metric::DropOffs => {
+                (CardUnit::Count, "a count, so its `unit` can only have `suffix` and `decimals`")
+            }
         };
         require(!unit.contradicts(own), &format!("the metric is {advice}"))
     }
@@ -224,9 +223,7 @@ impl Card {
             has_property,
             "`split_at` chooses the step at which a property is read; name one in `split`, or remove `split_at`",
         )?;
-        let is_step = at
-            .as_u64()
-            .is_some_and(|at| (1..=steps as u64).contains(&at));
+        let is_step = at.as_u64().is_some_and(|at| (1..=steps as u64).contains(&at));
         require(
             is_step || at == "first" || at == "last",
             &format!("`split_at` must be first, last or the number of a step, from 1 to {steps}"),
@@ -256,10 +253,7 @@ impl Card {
         )?;
         let metric = self.metric();
         require(
-            matches!(
-                metric,
-                Metric::Paths | Metric::Customers | Metric::Conversion
-            ),
+            matches!(metric, Metric::Paths | Metric::Customers | Metric::Conversion),
             "a cohort card's `metric` must be paths or conversion",
         )?;
         let follows_customers =
@@ -278,8 +272,7 @@ impl Card {
         )?;
         let limit = limits::COHORT_CARD_PERIODS;
         require(
-            self.periods
-                .is_none_or(|count| (1..=limit).contains(&count)),
+            self.periods.is_none_or(|count| (1..=limit).contains(&count)),
             &format!("`periods` must be between 1 and {limit}"),
         )
     }

@@ -18,8 +18,7 @@ pub(super) async fn run(api: PathsService) {
     let saved: Vec<(String, String)> = {
         let state = api.catalog.state();
         let all = state.dashboards.all();
-        all.map(|one| (one.workspace.clone(), one.journey.clone()))
-            .collect()
+        all.map(|one| (one.workspace.clone(), one.journey.clone())).collect()
     };
     for (workspace, dashboard) in &saved {
         for attempt in 1..=ATTEMPTS {

@@ -68,11 +68,7 @@ impl EventLogsService {
         let (sender, receiver) = mpsc::channel(1);
         let runtime = tokio::runtime::Handle::current();
         tokio::task::spawn_blocking(move || {
-            let send = |response| {
-                runtime
-                    .block_on(sender.send_timeout(response, PATIENCE))
-                    .is_ok()
-            };
+            let send = |response| runtime.block_on(sender.send_timeout(response, PATIENCE)).is_ok();
             if let Err(error) = job.convert(&|response| send(Ok(response))) {
                 send(Err(Status::resource_exhausted(error.to_string())));
             }
@@ -90,21 +86,15 @@ impl EventLogsService {
             return Err(errors::invalid_field("file", text));
         }
         sync::refresh(&api.membership).await;
-        let titles = sojourn_node_runtime::signal_types::titles::list(api, space)
-            .titles
-            .into_iter();
+        let titles =
+            sojourn_node_runtime::signal_types::titles::list(api, space).titles.into_iter();
         let in_use = api.shards.signal_types.types(space).types.into_iter();
-        let type_names = TypeNames::of_workspace(
-            titles.map(|t| (t.r#type, t.title)),
-            in_use.map(|t| t.r#type),
-        );
+        let type_names =
+            TypeNames::of_workspace(titles.map(|t| (t.r#type, t.title)), in_use.map(|t| t.r#type));
         let published = definitions::get(api, space, &request.definition).ok();
         let turn = tokio::time::timeout_at(call.until, api.trials.clone().acquire_owned()).await;
         let Ok(Ok(turn)) = turn else {
-            return Err(errors::overloaded(
-                "overloaded_trials",
-                Duration::from_secs(1),
-            ));
+            return Err(errors::overloaded("overloaded_trials", Duration::from_secs(1)));
         };
         Ok(Job {
             request,
@@ -134,20 +124,12 @@ impl Job {
         let mut preview = v1::EventLogPreview::default();
         let upload = LogUpload::new(&request.file_name, request.file.clone());
         let mapping = request.mapping.clone().unwrap_or_default();
-        let reader = upload.open(
-            mapping,
-            request.propose,
-            self.type_names.clone(),
-            &mut preview,
-        );
+        let reader = upload.open(mapping, request.propose, self.type_names.clone(), &mut preview);
         let layout = preview.clone();
         let consent = reader.as_ref().ok().and_then(Reader::consent).cloned();
         let preview = match reader.and_then(|reader| self.summarise(reader, spool, &mut preview)) {
             Ok(()) => preview,
-            Err(problem) => v1::EventLogPreview {
-                problem: shortened(&problem),
-                ..layout
-            },
+            Err(problem) => v1::EventLogPreview { problem: shortened(&problem), ..layout },
         };
         (preview, consent)
     }
@@ -169,10 +151,7 @@ impl Job {
                     preview.rejected += 1;
                     if preview.rejections.len() < REJECTIONS {
                         let reason = shortened(&reason);
-                        preview.rejections.push(v1::EventLogRejection {
-                            line: row.line,
-                            reason,
-                        });
+                        preview.rejections.push(v1::EventLogRejection { line: row.line, reason });
                     }
                     continue;
                 }
@@ -189,10 +168,9 @@ impl Job {
                 types.insert(signal.r#type.clone());
             }
             if preview.first_events.len() < FIRST_EVENTS {
-                preview.first_events.push(v1::Signal {
-                    data: Default::default(),
-                    ..signal.clone()
-                });
+                preview
+                    .first_events
+                    .push(v1::Signal { data: Default::default(), ..signal.clone() });
             }
             if let Some(spool) = &mut spool {
                 spool.push(0, &row).map_err(|error| error.to_string())?;
@@ -203,18 +181,13 @@ impl Job {
         preview.routine_notes = routine.iter().map(|note| shortened(note)).collect();
         preview.notes = reader.notes().iter().map(|note| shortened(note)).collect();
         if let Some(consent) = reader.consent() {
-            preview
-                .notes
-                .extend(consent.notes().iter().map(|note| shortened(note)));
+            preview.notes.extend(consent.notes().iter().map(|note| shortened(note)));
             let (opt_outs, suppressions) = consent.pending();
             (preview.opt_outs, preview.suppressions) = (opt_outs as u64, suppressions as u64);
         }
         let titles = reader.titles().filter(|(kind, _)| types.contains(*kind));
         preview.titles = titles
-            .map(|(kind, title)| v1::TypeTitle {
-                r#type: kind.to_owned(),
-                title: title.to_owned(),
-            })
+            .map(|(kind, title)| v1::TypeTitle { r#type: kind.to_owned(), title: title.to_owned() })
             .collect();
         preview.definition_exists = self.published.is_some();
         if !types.is_empty() {
@@ -246,24 +219,17 @@ impl Job {
     /// Passes the responses to `send`, until that returns `false`.
     fn convert(&self, send: &dyn Fn(v1::ConvertEventLogResponse) -> bool) -> std::io::Result<()> {
         let mapping = self.request.mapping.clone().unwrap_or_default();
-        let mut spool = Spool::new(true)
-            .with_stage_columns(&mapping.stage_columns)
-            .by_customer();
+        let mut spool = Spool::new(true).with_stage_columns(&mapping.stage_columns).by_customer();
         let (preview, consent) = self.read(Some(&mut spool));
         let is_readable = preview.problem.is_empty();
-        if !send(v1::ConvertEventLogResponse {
-            preview: Some(preview),
-            ..Default::default()
-        }) || !is_readable
+        if !send(v1::ConvertEventLogResponse { preview: Some(preview), ..Default::default() })
+            || !is_readable
         {
             return Ok(());
         }
         while let Some(consent) = consent.as_ref().filter(|consent| consent.pending().1 > 0) {
             let suppressions = consent.take_suppressions(BATCH_SIGNALS);
-            if !send(v1::ConvertEventLogResponse {
-                suppressions,
-                ..Default::default()
-            }) {
+            if !send(v1::ConvertEventLogResponse { suppressions, ..Default::default() }) {
                 return Ok(());
             }
         }
@@ -292,15 +258,9 @@ impl Job {
         while let Some(consent) = consent.as_ref().filter(|consent| consent.pending().0 > 0) {
             let signals = consent.take_opt_outs(BATCH_SIGNALS).into_iter();
             let opt_outs = signals
-                .map(|signal| v1::Signal {
-                    history: v1::History::Last.into(),
-                    ..signal.wire
-                })
+                .map(|signal| v1::Signal { history: v1::History::Last.into(), ..signal.wire })
                 .collect();
-            if !send(v1::ConvertEventLogResponse {
-                opt_outs,
-                ..Default::default()
-            }) {
+            if !send(v1::ConvertEventLogResponse { opt_outs, ..Default::default() }) {
                 break;
             }
         }
@@ -309,9 +269,7 @@ impl Job {
 }
 
 fn next_signal(rows: &mut Spooled) -> std::io::Result<Option<(u64, v1::Signal)>> {
-    Ok(rows
-        .next_row()?
-        .and_then(|next| Some((next.customer, next.row.signal.ok()?.wire))))
+    Ok(rows.next_row()?.and_then(|next| Some((next.customer, next.row.signal.ok()?.wire))))
 }
 
 fn shortened(message: &str) -> String {

@@ -213,10 +213,7 @@ impl Delivery {
         };
         self.failures = self.failures.saturating_add(1);
         let wait = Backoff::of(&endpoint).pause(self.failures, Duration::ZERO);
-        let wait = failed
-            .retry_after
-            .min(LONGEST_ASKED)
-            .max(wait.min(LONGEST_WAIT));
+        let wait = failed.retry_after.min(LONGEST_ASKED).max(wait.min(LONGEST_WAIT));
         self.not_before = self.not_before.max(Some(Instant::now() + wait));
         // A response may repeat customers' data, which an erasure would not find in the catalog.
         let message = without_quote(&failed.error).to_owned();
@@ -237,10 +234,7 @@ impl Delivery {
 
     /// Takes changes up to `size` events. A single change is never split, even if it has more.
     fn next_batch(&self, backlog: &Backlog, size: u32, gap: Option<EventStreamGap>) -> Batch {
-        let mut batch = Batch {
-            gap,
-            ..Batch::default()
-        };
+        let mut batch = Batch { gap, ..Batch::default() };
         for (_, change) in &backlog.ready {
             let is_first = size > 0 && batch.events.is_empty();
             if !is_first && batch.events.len() + change.events.len() > size as usize {
@@ -322,9 +316,7 @@ impl Delivery {
     fn pause(&self, api: &ApiContext, record: &CatalogEventStream) -> Duration {
         let progress = &self.progress;
         let active_at = progress.delivered_at.unwrap_or(record.created_at);
-        let wait = self
-            .not_before
-            .and_then(|at| at.checked_duration_since(Instant::now()));
+        let wait = self.not_before.and_then(|at| at.checked_duration_since(Instant::now()));
         match (progress.has_backlog, wait) {
             (true, _) if !may_send(api, record) => SLOW_POLL,
             (true, Some(wait)) => wait.min(SLOW_POLL),
@@ -338,14 +330,8 @@ impl Delivery {
 fn endpoint(api: &ApiContext, record: &CatalogEventStream) -> v1::Endpoint {
     let name = record.settings.clone().unwrap_or_default().endpoint;
     let view = api.catalog.newest();
-    let found = view
-        .workspace_or_empty(&record.workspace)
-        .endpoints
-        .get(&name);
-    let missing = || v1::Endpoint {
-        name: name.clone(),
-        ..Default::default()
-    };
+    let found = view.workspace_or_empty(&record.workspace).endpoints.get(&name);
+    let missing = || v1::Endpoint { name: name.clone(), ..Default::default() };
     found.cloned().unwrap_or_else(missing)
 }
 

@@ -69,12 +69,7 @@ impl StreamsService {
         self.require_export(call, space)?;
         let obstacle = validate::obstacle(api, space, &settings.endpoint);
         let (name, now) = (settings.name.clone(), clock::wall().0);
-        let exists = api
-            .catalog
-            .state()
-            .event_streams
-            .get(space, &name)
-            .is_some();
+        let exists = api.catalog.state().event_streams.get(space, &name).is_some();
         let origin = match exists || rehearsal::is_active() {
             true => Vec::new(),
             false => shard::positions(api, call, space, None).await?.0,
@@ -193,10 +188,8 @@ impl StreamsService {
             return Err(errors::invalid_field("to", why));
         }
         let state = self.api.catalog.state();
-        let listed = state
-            .suppression_feed
-            .after(space, &request.name, 0)
-            .find(|change| change.at >= to);
+        let listed =
+            state.suppression_feed.after(space, &request.name, 0).find(|change| change.at >= to);
         let rewind = |record: &mut CatalogEventStream| {
             let progress = record.progress.get_or_insert_default();
             let limits = targets.iter().zip(&record.origin);

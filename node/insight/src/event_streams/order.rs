@@ -81,29 +81,14 @@ pub(super) async fn read(
             let left = api.shards.of(merge.customer);
             merges.entry(left).or_default().push(*merge);
         }
-        pages.push(Page {
-            changes: page.changes.into(),
-            read_up_to: page.read_up_to,
-        });
+        pages.push(Page { changes: page.changes.into(), read_up_to: page.read_up_to });
     }
     // The suppression list follows the shards, both in the cursor and among the pages.
     let after = cursor.get(pages.len()).map_or(0, |position| position.index);
     let limit = limit as usize * pages.len();
-    let listed = api
-        .catalog
-        .state()
-        .suppression_feed
-        .page(record, after, limit);
-    rest.extend(
-        listed
-            .last()
-            .filter(|_| listed.len() >= limit)
-            .map(|c| c.at),
-    );
-    pages.push(Page {
-        changes: listed.into(),
-        read_up_to: 0,
-    });
+    let listed = api.catalog.state().suppression_feed.page(record, after, limit);
+    rest.extend(listed.last().filter(|_| listed.len() >= limit).map(|c| c.at));
+    pages.push(Page { changes: listed.into(), read_up_to: 0 });
     let mut departures = Departures::new();
     for (number, merges) in merges {
         let left = usize::from(number);
@@ -170,10 +155,7 @@ mod tests {
             let merge = vec![v1::StreamMerge { customer, revision }];
             let adopting = [(1, 10, vec![]), (2, 20, merge), (3, 30, vec![])];
             let mut pages = [
-                Page {
-                    changes: [change(4, 90, vec![])].into(),
-                    read_up_to,
-                },
+                Page { changes: [change(4, 90, vec![])].into(), read_up_to },
                 Page {
                     changes: adopting.map(|(i, at, merges)| change(i, at, merges)).into(),
                     read_up_to: 3,

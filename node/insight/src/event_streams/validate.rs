@@ -80,9 +80,5 @@ pub(super) fn obstacle(api: &ApiContext, workspace: &str, name: &str) -> Option<
 
 /// The request that posts a body.
 pub(super) fn notice(body: Vec<u8>) -> Notice {
-    Notice {
-        id: sojourn_engine::event_stream::batch_id(&body),
-        body,
-        call: b"{}".to_vec(),
-    }
+    Notice { id: sojourn_engine::event_stream::batch_id(&body), body, call: b"{}".to_vec() }
 }

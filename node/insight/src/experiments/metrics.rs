@@ -56,22 +56,14 @@ pub(super) async fn add(
         let periods = experiment.periods.iter();
         periods.flat_map(|period| of_period(journey, &experiment.split, period))
     });
-    let expressions: BTreeSet<&String> = defined
-        .flat_map(|metric| metric.condition.iter().chain(&metric.sum))
-        .collect();
+    let expressions: BTreeSet<&String> =
+        defined.flat_map(|metric| metric.condition.iter().chain(&metric.sum)).collect();
     let expressions: Vec<String> = expressions.into_iter().cloned().collect();
     for experiment in experiments {
         if experiment.periods.iter().all(|p| p.metrics.is_empty()) {
             continue;
         }
-        let measuring = Box::pin(measure(
-            paths,
-            call,
-            space,
-            journey,
-            experiment,
-            &expressions,
-        ));
+        let measuring = Box::pin(measure(paths, call, space, journey, experiment, &expressions));
         let error = match timeout_at(deadline, measuring).await {
             Ok(Ok(periods)) => {
                 experiment.periods = periods;
@@ -159,9 +151,8 @@ struct Counts {
 fn compare(log: &Log, period: &mut v1::ExperimentPeriod, metrics: &[Metric]) {
     let values: Vec<&str> = log.values().collect();
     let group_column = log.variable("group");
-    let readers: Vec<_> = (metrics.iter())
-        .map(|metric| Reader::new(log, &values, metric))
-        .collect();
+    let readers: Vec<_> =
+        (metrics.iter()).map(|metric| Reader::new(log, &values, metric)).collect();
     let mut counts = vec![vec![Counts::default(); period.groups.len()]; metrics.len()];
     log.each(|case| {
         if !period.versions.contains(&case.whose.version) {
@@ -260,9 +251,8 @@ fn results(groups: &[v1::ExperimentGroup], counts: &[Counts]) -> Vec<v1::Experim
 fn is_behind(metric: &v1::ExperimentMetric, winner: &str) -> bool {
     let own = metric.groups.iter().find(|group| group.group == winner);
     let mut means = metric.groups.iter().filter_map(|group| group.mean);
-    own.and_then(|own| own.mean)
-        .is_some_and(|own| match metric.lower_is_better {
-            true => means.any(|other| other < own),
-            false => means.any(|other| other > own),
-        })
+    own.and_then(|own| own.mean).is_some_and(|own| match metric.lower_is_better {
+        true => means.any(|other| other < own),
+        false => means.any(|other| other > own),
+    })
 }

@@ -90,10 +90,7 @@ fn report(space: &str, journey: &JourneyView, name: &str, counters: &Tally) -> v
             periods[index - 1].current = false;
         }
     }
-    v1::Experiment {
-        split: name.to_owned(),
-        periods,
-    }
+    v1::Experiment { split: name.to_owned(), periods }
 }
 
 fn describe(journey: &JourneyView, period: Period) -> v1::ExperimentPeriod {

@@ -94,10 +94,7 @@ fn validate(
         |field: &str, why: &str| Err(errors::invalid_field(&format!("selection.{field}"), why));
     let table = selection.table();
     if table == ExportTable::Unspecified {
-        return invalid(
-            "table",
-            "expected signals, visits, executions, merges or messages",
-        );
+        return invalid("table", "expected signals, visits, executions, merges or messages");
     }
     if table == ExportTable::Messages {
         api.require(Feature::MessageRecords)?;

@@ -36,9 +36,7 @@ pub(super) async fn read(
     size: u32,
 ) -> Result<Page, Status> {
     let (shards, until) = (api.shards.count(), shard::page_deadline(call));
-    let exported_at = v1::Value {
-        kind: Some(v1::value::Kind::Timestamp(cursor.end.exported_at)),
-    };
+    let exported_at = v1::Value { kind: Some(v1::value::Kind::Timestamp(cursor.end.exported_at)) };
     let mut rows = Vec::new();
     let (mut max_rows, mut max_bytes) = (size, limits::EXPORT_PAGE_BYTES);
     loop {
@@ -76,10 +74,7 @@ pub(super) async fn read(
 /// The place of a shard's lowest hash, if there is such a shard.
 fn first_place(shard: u16, shards: u16) -> Option<v1::ExportPlace> {
     let hash = (u128::from(shard) << 64).div_ceil(u128::from(shards));
-    Some(v1::ExportPlace {
-        customer: u64::try_from(hash).ok()?,
-        ..Default::default()
-    })
+    Some(v1::ExportPlace { customer: u64::try_from(hash).ok()?, ..Default::default() })
 }
 
 /// The rows whose executions belong to another customer in this export.

@@ -57,16 +57,10 @@ pub(crate) async fn index(
     call: CallContext,
     request: v1::GetShardIndexRequest,
 ) -> Result<v1::GetShardIndexResponse, Status> {
-    at_owner(
-        api,
-        call,
-        rpc::exports::GetShardIndex,
-        request,
-        |shard, _| {
-            let index = shard.context.state.lock().applied;
-            Ok(v1::GetShardIndexResponse { index })
-        },
-    )
+    at_owner(api, call, rpc::exports::GetShardIndex, request, |shard, _| {
+        let index = shard.context.state.lock().applied;
+        Ok(v1::GetShardIndexResponse { index })
+    })
     .await
 }
 

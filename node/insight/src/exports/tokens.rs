@@ -108,13 +108,7 @@ impl Position {
 impl Cursor {
     pub fn first(after: Vec<u64>, settled: Vec<u64>, end: Position, level: u32) -> Cursor {
         let place = v1::ExportPlace::default();
-        Cursor {
-            end,
-            after,
-            settled,
-            place,
-            level,
-        }
+        Cursor { end, after, settled, place, level }
     }
 
     pub fn encode(&self) -> String {

@@ -151,25 +151,17 @@ impl PathCache {
     }
 
     pub(super) fn holds(&self, table: &Arc<Table>) -> bool {
-        self.tables
-            .lock()
-            .iter()
-            .any(|(_, other)| Arc::ptr_eq(other, table))
+        self.tables.lock().iter().any(|(_, other)| Arc::ptr_eq(other, table))
     }
 
     pub(super) fn remove(&self, table: &Arc<Table>) {
-        self.tables
-            .lock()
-            .retain(|(_, other)| !Arc::ptr_eq(other, table));
+        self.tables.lock().retain(|(_, other)| !Arc::ptr_eq(other, table));
     }
 
     pub(super) fn of_workspace(&self, workspace: &str) -> Vec<Arc<Table>> {
         let all = self.tables.lock();
         let tables = all.iter().map(|(_, table)| table);
-        tables
-            .filter(|table| table.key.workspace == workspace)
-            .cloned()
-            .collect()
+        tables.filter(|table| table.key.workspace == workspace).cloned().collect()
     }
 
     /// Frees memory until the rest fits the limit: first unused logs, and then tables, the least recently used first. A
@@ -216,9 +208,7 @@ async fn expire(tables: Weak<Tables>, table: Weak<Table>) {
     let due = || {
         let tables = tables.upgrade()?;
         let mut all = tables.lock();
-        let at = all
-            .iter()
-            .position(|(_, other)| Arc::as_ptr(other) == table.as_ptr())?;
+        let at = all.iter().position(|(_, other)| Arc::as_ptr(other) == table.as_ptr())?;
         let due = all[at].0 + limits::JOURNAL_IDLE;
         if due <= Instant::now() {
             all.remove(at);

@@ -52,10 +52,7 @@ pub(crate) async fn publish(
     let position = judged.await.map_err(errors::not_changed)?;
     // Wait for the shards, so that the caller's next signal is recorded.
     lagging(api, position, call.until).await;
-    Ok(v1::PublishDefinitionResponse {
-        definition: Some(get(api, space, &name)?),
-        unchanged,
-    })
+    Ok(v1::PublishDefinitionResponse { definition: Some(get(api, space, &name)?), unchanged })
 }
 
 /// Activates, deactivates or deletes a definition.
@@ -79,42 +76,34 @@ pub(crate) async fn change(
     };
     let deletes = matches!(change, paths_change::Change::Delete(_));
     let mut known = true;
-    let judged = api
-        .catalog
-        .change(actor(&request.actor)?, call.left(), |now| {
-            let paths = now.paths.get(space, name);
-            known = paths.is_some();
-            let same = |paths: &CatalogPaths| change == paths_change::Change::Active(paths.active);
-            if paths.is_none_or(|paths| same(paths)) {
-                return Ok(None);
-            }
-            Ok(Some(Change::Paths(PathsChange {
-                workspace: space.to_owned(),
-                name: name.clone(),
-                change: Some(change.clone()),
-            })))
-        });
+    let judged = api.catalog.change(actor(&request.actor)?, call.left(), |now| {
+        let paths = now.paths.get(space, name);
+        known = paths.is_some();
+        let same = |paths: &CatalogPaths| change == paths_change::Change::Active(paths.active);
+        if paths.is_none_or(|paths| same(paths)) {
+            return Ok(None);
+        }
+        Ok(Some(Change::Paths(PathsChange {
+            workspace: space.to_owned(),
+            name: name.clone(),
+            change: Some(change.clone()),
+        })))
+    });
     let position = judged.await.map_err(errors::not_changed)?;
     if !known {
         return Err(missing(name));
     }
     lagging(api, position, call.until).await;
     Ok(v1::ChangeDefinitionResponse {
-        definition: if deletes {
-            None
-        } else {
-            Some(get(api, space, name)?)
-        },
+        definition: if deletes { None } else { Some(get(api, space, name)?) },
     })
 }
 
 /// A workspace's definitions, without their texts.
 pub(crate) fn list(api: &ApiContext, space: &str) -> Vec<v1::PathDefinition> {
     let all = api.catalog.paths();
-    let shown = all.of(space).map(|paths| v1::PathDefinition {
-        text: String::new(),
-        ..to_proto(paths)
-    });
+    let shown =
+        all.of(space).map(|paths| v1::PathDefinition { text: String::new(), ..to_proto(paths) });
     shown.collect()
 }
 
@@ -124,9 +113,7 @@ pub(crate) fn list(api: &ApiContext, space: &str) -> Vec<v1::PathDefinition> {
 /// There is none of this name.
 pub(crate) fn get(api: &ApiContext, space: &str, name: &str) -> Result<v1::PathDefinition, Status> {
     let all = api.catalog.paths();
-    all.get(space, name)
-        .map(|paths| to_proto(paths))
-        .ok_or_else(|| missing(name))
+    all.get(space, name).map(|paths| to_proto(paths)).ok_or_else(|| missing(name))
 }
 
 fn missing(name: &str) -> Status {
@@ -141,10 +128,7 @@ fn to_proto(paths: &CatalogPaths) -> v1::PathDefinition {
     v1::PathDefinition {
         name: paths.name.clone(),
         variables: variables.collect(),
-        title: read
-            .as_ref()
-            .map(|read| read.title.clone())
-            .unwrap_or_default(),
+        title: read.as_ref().map(|read| read.title.clone()).unwrap_or_default(),
         active: paths.active,
         version: version.version,
         text: version.text,

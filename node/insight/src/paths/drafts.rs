@@ -30,24 +30,22 @@ pub(crate) async fn put(
     };
     drafts::validate(&draft, "name")?;
     let mut saved = true;
-    let changed = api
-        .catalog
-        .change_texts(TextKind::PathsDraft, by, call.left(), |all| {
-            let expected = request.expected_revision;
-            if !request.text.is_empty() {
-                let save = drafts::saving(all, draft, expected)?;
-                saved = !matches!(save, Saving::Conflict);
-                return Ok(save.change());
-            }
-            let now = all.get(space, &request.name).map(|now| now.revision);
-            saved = now.is_none_or(|now| now == expected);
-            Ok(now.filter(|_| saved).map(|_| DraftChange {
-                workspace: space.to_owned(),
-                journey: request.name.clone(),
-                expected,
-                save: None,
-            }))
-        });
+    let changed = api.catalog.change_texts(TextKind::PathsDraft, by, call.left(), |all| {
+        let expected = request.expected_revision;
+        if !request.text.is_empty() {
+            let save = drafts::saving(all, draft, expected)?;
+            saved = !matches!(save, Saving::Conflict);
+            return Ok(save.change());
+        }
+        let now = all.get(space, &request.name).map(|now| now.revision);
+        saved = now.is_none_or(|now| now == expected);
+        Ok(now.filter(|_| saved).map(|_| DraftChange {
+            workspace: space.to_owned(),
+            journey: request.name.clone(),
+            expected,
+            save: None,
+        }))
+    });
     let all = changed.await.map_err(errors::not_changed)?;
     Ok(v1::PutDefinitionDraftResponse {
         saved,
@@ -63,10 +61,9 @@ pub(crate) fn list(
     let space = workspace(&request.workspace)?;
     let all = api.catalog.texts(TextKind::PathsDraft);
     let drafts = if request.name.is_empty() {
-        let heads = all.of(space).map(|draft| v1::DefinitionDraft {
-            text: String::new(),
-            ..to_proto(draft)
-        });
+        let heads = all
+            .of(space)
+            .map(|draft| v1::DefinitionDraft { text: String::new(), ..to_proto(draft) });
         heads.collect()
     } else {
         let one = all.get(space, &request.name);

@@ -63,22 +63,14 @@ mod tests {
 
     fn needs(fields: &[&str], attributes: &[&str]) -> Needs {
         let fields = fields.iter().map(|name| Column::Field(name.to_string()));
-        let attributes = attributes
-            .iter()
-            .map(|name| Column::Attribute(name.to_string()));
-        Needs {
-            columns: fields.chain(attributes).collect(),
-            ..Needs::default()
-        }
+        let attributes = attributes.iter().map(|name| Column::Attribute(name.to_string()));
+        Needs { columns: fields.chain(attributes).collect(), ..Needs::default() }
     }
 
     fn extended(mut needs: Needs, data: Vec<SignalField>) -> Needs {
         let email = field("email", "text", "ada@example.org");
         let catalogue = ListSignalTypesResponse {
-            types: vec![SignalType {
-                data,
-                ..Default::default()
-            }],
+            types: vec![SignalType { data, ..Default::default() }],
             attributes: vec![field("city", "text", "Leeds"), email.clone()],
             identifiers: vec![email],
             ..Default::default()

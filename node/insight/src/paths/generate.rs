@@ -35,10 +35,7 @@ pub(crate) async fn draft(
     sources(query.variables.clone().into_iter().collect(), "config").await?;
     let columns = columns(&query, None);
     let wanted = Wanted {
-        source: Source::Signals(Signals {
-            keys: keys(&query),
-            ..Signals::default()
-        }),
+        source: Source::Signals(Signals { keys: keys(&query), ..Signals::default() }),
         columns: columns.iter().map(|(_, column)| column.clone()).collect(),
     };
     let Current { snapshot, coverage } = loading::log(api, call, space, &wanted).await?;
@@ -78,10 +75,8 @@ fn written(
     })?;
     let checked = Journey::compile(&draft.text, &Known::default()).map_err(|problems| {
         let first = problems.first().map(ToString::to_string);
-        let text = format!(
-            "cannot generate a journey from these paths: {}",
-            first.unwrap_or_default()
-        );
+        let text =
+            format!("cannot generate a journey from these paths: {}", first.unwrap_or_default());
         errors::invalid_field("journey", text)
     })?;
     let compiled = Arc::new(checked.compiled);

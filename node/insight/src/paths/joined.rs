@@ -27,18 +27,14 @@ pub(super) fn join(shards: &mut [v1::ShardTraces], with_start: bool) {
         }
     }
     for signals in shards.iter_mut().flat_map(|shard| &mut shard.signals) {
-        signals.hash = homes
-            .get(&signals.hash)
-            .map_or(signals.hash, |home| home.hash);
+        signals.hash = homes.get(&signals.hash).map_or(signals.hash, |home| home.hash);
     }
     let mut groups: BTreeMap<(u64, String), Vec<Piece>> = BTreeMap::new();
     let continued = continued(shards);
     for (shard, traces) in shards.iter_mut().enumerate() {
         for trace in std::mem::take(&mut traces.customers) {
             // An execution belongs to the customer who has its last piece, even after an unlink.
-            let record = continued
-                .get(&trace.execution)
-                .map_or(trace.hash, |last| last.hash);
+            let record = continued.get(&trace.execution).map_or(trace.hash, |last| last.hash);
             let home = homes.get(&record);
             if home.is_none() && !continued.contains_key(&trace.execution) {
                 traces.customers.push(trace);
@@ -66,9 +62,7 @@ pub(super) fn join(shards: &mut [v1::ShardTraces], with_start: bool) {
         all.sort_by_key(|(started, _)| *started);
         let first = taken.get(&hash).map_or(1, |highest| highest + 1);
         for (path, (_, (shard, trace))) in (first..).zip(all) {
-            shards[shard]
-                .customers
-                .push(v1::CustomerTrace { path, ..trace });
+            shards[shard].customers.push(v1::CustomerTrace { path, ..trace });
         }
     }
     for trace in shards.iter_mut().flat_map(|shard| &mut shard.customers) {
@@ -80,16 +74,11 @@ pub(super) fn join(shards: &mut [v1::ShardTraces], with_start: bool) {
 fn continued(shards: &[v1::ShardTraces]) -> HashMap<String, Home> {
     let mut pieces = Vec::new();
     for (shard, traces) in shards.iter().enumerate() {
-        let later = traces
-            .customers
-            .iter()
-            .filter(|trace| is_continuation(trace));
+        let later = traces.customers.iter().filter(|trace| is_continuation(trace));
         pieces.extend(later.map(|trace| {
             let time = steps_with(&trace.trace, false).last().map(|step| step.time);
-            let key = v1::Identifier {
-                name: trace.identifier.clone(),
-                value: trace.customer.clone(),
-            };
+            let key =
+                v1::Identifier { name: trace.identifier.clone(), value: trace.customer.clone() };
             let hash = trace.hash;
             (time, trace.execution.clone(), Home { shard, hash, key })
         }));
@@ -122,13 +111,10 @@ impl Names {
                 return 0;
             };
             let types = &mut shards[to].types;
-            let index = types
-                .iter()
-                .position(|known| *known == name)
-                .unwrap_or_else(|| {
-                    types.push(name);
-                    types.len() - 1
-                });
+            let index = types.iter().position(|known| *known == name).unwrap_or_else(|| {
+                types.push(name);
+                types.len() - 1
+            });
             u32::try_from(index + 1).unwrap_or(0)
         })
     }
@@ -146,15 +132,9 @@ fn concatenate(
     let first_time =
         |trace: &v1::CustomerTrace| steps_with(&trace.trace, with_start).next().map(|s| s.time);
     pieces.sort_by_key(|(_, trace)| {
-        (
-            is_continuation(trace),
-            trace.hash == home.hash,
-            first_time(trace),
-        )
+        (is_continuation(trace), trace.hash == home.hash, first_time(trace))
     });
-    let (_, first) = pieces
-        .first()
-        .filter(|(_, trace)| !is_continuation(trace))?;
+    let (_, first) = pieces.first().filter(|(_, trace)| !is_continuation(trace))?;
     let (version, is_execution) = (first.version, !first.execution.is_empty());
     let mut steps: Vec<Step> = Vec::new();
     let (mut changes, mut ended_at) = (Vec::new(), None);
@@ -163,9 +143,7 @@ fn concatenate(
             step.activity = names.translate(shards, shard, step.activity, home.shard);
             if is_execution {
                 // Stages keep the order in which they were entered, even if a late signal caused a move.
-                step.time = steps
-                    .last()
-                    .map_or(step.time, |last| last.time.max(step.time));
+                step.time = steps.last().map_or(step.time, |last| last.time.max(step.time));
             }
             steps.push(step);
         }

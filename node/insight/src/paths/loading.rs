@@ -27,10 +27,7 @@ pub(super) async fn logs(
     wanted: &[&Wanted],
 ) -> Result<Vec<Current>, Status> {
     // A table covers all shards, whatever the caller's metadata says.
-    let call = &CallContext {
-        shard: None,
-        ..*call
-    };
+    let call = &CallContext { shard: None, ..*call };
     let no_rows_at = *api.cache.no_rows_at.lock();
     let use_traces = no_rows_at.is_some_and(|at| at.elapsed() < limits::TABLE_RETRY);
     let mut found = load(api, call, space, wanted, use_traces).await;
@@ -76,15 +73,9 @@ async fn load(
             links: is_on(api, space),
             fallback: use_traces.then(|| Fallback::of(&one.source)),
         };
-        let at = groups
-            .iter_mut()
-            .position(|group| group.key == key && group.needs.widen(&needs));
+        let at = groups.iter_mut().position(|group| group.key == key && group.needs.widen(&needs));
         let at = at.unwrap_or_else(|| {
-            groups.push(Group {
-                key,
-                needs,
-                wanted: Vec::new(),
-            });
+            groups.push(Group { key, needs, wanted: Vec::new() });
             groups.len() - 1
         });
         let sources = &mut groups[at].wanted;
@@ -97,10 +88,7 @@ async fn load(
         places.push((at, source));
     }
     let found = try_join_all(groups.into_iter().map(|group| refresh(api, call, group))).await?;
-    Ok(places
-        .iter()
-        .map(|&(group, source)| found[group][source].clone())
-        .collect())
+    Ok(places.iter().map(|&(group, source)| found[group][source].clone()).collect())
 }
 
 async fn refresh(
@@ -169,12 +157,8 @@ pub(crate) async fn assigned(
     split: &str,
     expressions: &[String],
 ) -> Result<Assigned, Status> {
-    let columns = expressions
-        .iter()
-        .map(|text| (text.clone(), Column::of_expression(text)));
-    let columns: Vec<_> = columns
-        .chain([("group".to_owned(), Column::CountedGroup)])
-        .collect();
+    let columns = expressions.iter().map(|text| (text.clone(), Column::of_expression(text)));
+    let columns: Vec<_> = columns.chain([("group".to_owned(), Column::CountedGroup)]).collect();
     let wanted = Wanted {
         source: Source::Assigned(journey.to_owned(), split.to_owned()),
         columns: columns.iter().map(|(_, column)| column.clone()).collect(),

@@ -50,11 +50,7 @@ fn start(api: &PathsService, space: &str, audience: &str) -> Result<Reading, Sta
         return Err(errors::with_reason(Code::Unavailable, "overloaded", text));
     }
     let (context, space, audience) = (api.api.clone(), space.to_owned(), audience.to_owned());
-    let read = async move {
-        member_hashes(&context, &space, &audience)
-            .await
-            .map(Arc::new)
-    };
+    let read = async move { member_hashes(&context, &space, &audience).await.map(Arc::new) };
     let reading = read.boxed().shared();
     lists.insert(revision, reading.clone());
     let (api, running) = (api.clone(), reading.clone());

@@ -83,10 +83,7 @@ pub(crate) async fn sources(
 
 fn check_variables(variables: &[(String, String)]) -> Result<(), String> {
     // Earlier releases must be able to read what is saved.
-    if let Some((name, _)) = variables
-        .iter()
-        .find(|(_, text)| text.starts_with("event."))
-    {
+    if let Some((name, _)) = variables.iter().find(|(_, text)| text.starts_with("event.")) {
         return Err(format!(
             "variables: {name}: write signal.data.FIELD here; event.FIELD needs no variable"
         ));
@@ -105,10 +102,8 @@ fn keys(query: &Query) -> Option<v1::SignalKeys> {
         variables: Vec::new(),
     };
     let transition = query.columns.lifecycle.as_deref().unwrap_or(TRANSITION);
-    (keys != v1::SignalKeys::default()).then(|| v1::SignalKeys {
-        transition: transition.to_owned(),
-        ..keys
-    })
+    (keys != v1::SignalKeys::default())
+        .then(|| v1::SignalKeys { transition: transition.to_owned(), ..keys })
 }
 
 /// Parses a report configuration.
@@ -148,10 +143,7 @@ impl PathsService {
             validate(&request.definition_text, "definition_text").await?;
         }
         if let (Some(keys), false) = (&request.keys, call.forwarded) {
-            let named = keys
-                .variables
-                .iter()
-                .map(|text| (text.clone(), text.clone()));
+            let named = keys.variables.iter().map(|text| (text.clone(), text.clone()));
             sources(named.collect(), "keys.variables").await?;
         }
         let (shards, missing_shards) = match call.forwarded {
@@ -182,9 +174,7 @@ impl PathsService {
         request: v1::ListDefinitionsRequest,
     ) -> Result<v1::ListDefinitionsResponse, Status> {
         let space = workspace(&request.workspace)?;
-        Ok(v1::ListDefinitionsResponse {
-            definitions: definitions::list(&self.api, space),
-        })
+        Ok(v1::ListDefinitionsResponse { definitions: definitions::list(&self.api, space) })
     }
 
     pub(crate) async fn get_definition(

@@ -63,10 +63,7 @@ pub(crate) async fn reports(
 ) -> Result<v1::PathReportsResponse, Status> {
     let space = workspace(&request.workspace)?;
     if request.reports.len() > limits::REPORTS_PER_REQUEST {
-        let text = format!(
-            "request at most {} reports at a time",
-            limits::REPORTS_PER_REQUEST
-        );
+        let text = format!("request at most {} reports at a time", limits::REPORTS_PER_REQUEST);
         return Err(errors::invalid_field("reports", text));
     }
     for one in &request.reports {
@@ -95,10 +92,10 @@ pub(crate) async fn reports(
                 room -= response.report.len();
                 Ok(response)
             }
-            Ok(_) => Err(
-                "the reports are larger than 15 MiB together; request this one separately"
-                    .to_owned(),
-            ),
+            Ok(_) => {
+                Err("the reports are larger than 15 MiB together; request this one separately"
+                    .to_owned())
+            }
             Err(status) if status.code() == Code::Unavailable => return Err(status),
             Err(status) => Err(status.message().to_owned()),
         };
@@ -130,15 +127,8 @@ async fn answer(
     api: &PathsService,
     call: &CallContext,
     space: &str,
-    Prepared {
-        wanted,
-        mut question,
-        audience,
-    }: Prepared,
-    Current {
-        mut snapshot,
-        coverage,
-    }: Current,
+    Prepared { wanted, mut question, audience }: Prepared,
+    Current { mut snapshot, coverage }: Current,
 ) -> Result<v1::PathReportResponse, Status> {
     let (journey, names_events) = match wanted.source {
         Source::Stages(stages) => (stages.journey, false),
@@ -163,21 +153,13 @@ async fn answer(
     }
     let report = match snapshot.known(&question) {
         Some(report) => report?,
-        None => {
-            api.cache
-                .compute(call, move || snapshot.report(&question))
-                .await?
-        }
+        None => api.cache.compute(call, move || snapshot.report(&question)).await?,
     };
     Ok(v1::PathReportResponse {
         report,
         positions: coverage.positions,
         missing_shards: coverage.missing_shards,
-        dropped: if journey.is_empty() {
-            coverage.dropped
-        } else {
-            0
-        },
+        dropped: if journey.is_empty() { coverage.dropped } else { 0 },
         journey,
     })
 }
@@ -220,9 +202,7 @@ async fn prepare(
         }
         None => Source::Signals(Signals {
             keys: keys(&query),
-            marks: definition
-                .clone()
-                .filter(|read| read.conditions().next().is_some()),
+            marks: definition.clone().filter(|read| read.conditions().next().is_some()),
             messages: request.messages,
         }),
     };
@@ -260,15 +240,10 @@ async fn prepare(
             }
         }
     }
-    let wanted = Wanted {
-        source,
-        columns: columns.iter().map(|(_, column)| column.clone()).collect(),
-    };
+    let wanted =
+        Wanted { source, columns: columns.iter().map(|(_, column)| column.clone()).collect() };
     if !wanted.needs().fits() {
-        return Err(errors::invalid_field(
-            "config",
-            "a report can use at most 100 properties",
-        ));
+        return Err(errors::invalid_field("config", "a report can use at most 100 properties"));
     }
     let view = View {
         titles: match is_stages {
@@ -294,11 +269,7 @@ async fn prepare(
         view,
         columns,
     };
-    Ok(Prepared {
-        wanted,
-        question,
-        audience: request.audience.clone(),
-    })
+    Ok(Prepared { wanted, question, audience: request.audience.clone() })
 }
 
 /// A warning if `start`, in microseconds since 1970, is before the history that a workspace keeps.
@@ -321,11 +292,7 @@ pub(super) fn columns(query: &Query, journey: Option<&JourneyView>) -> Vec<(Stri
 fn goals(journey: &JourneyView) -> Vec<String> {
     let converts = |outcome: &Option<String>| outcome.as_deref() == Some(CONVERTED);
     let mut goals = Vec::new();
-    for compiled in journey
-        .versions
-        .values()
-        .filter_map(|version| version.compiled.as_ref().ok())
-    {
+    for compiled in journey.versions.values().filter_map(|version| version.compiled.as_ref().ok()) {
         let stages = compiled.stages.iter().filter(|stage| converts(&stage.end));
         let exit = compiled.exit.iter().any(|exit| converts(&exit.outcome));
         for goal in stages
@@ -348,8 +315,5 @@ fn ends(journey: &JourneyView) -> PathEnds {
     let ends = stages.filter(|stage| stage.end.is_some());
     let names = ends.map(|stage| stage.name.clone());
     let exits = EXITS.map(|how| [how.to_owned(), format!("{how}: *")]);
-    PathEnds {
-        at: names.chain(exits.into_iter().flatten()).collect(),
-        after_s: None,
-    }
+    PathEnds { at: names.chain(exits.into_iter().flatten()).collect(), after_s: None }
 }

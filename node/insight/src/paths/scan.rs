@@ -35,11 +35,7 @@ pub(super) async fn whole(
 ) -> Result<(Vec<v1::ShardTraces>, Vec<u32>), Status> {
     let links = is_on(api, &request.workspace);
     request.table = None;
-    request.paging = Some(v1::TracePaging {
-        links,
-        whole: true,
-        ..Default::default()
-    });
+    request.paging = Some(v1::TracePaging { links, whole: true, ..Default::default() });
     let (mut shards, missing) = pages(api, call, &request).await?;
     reading(move || {
         if links {
@@ -59,10 +55,8 @@ pub(super) async fn pages(
 ) -> Result<(Vec<v1::ShardTraces>, Vec<u32>), Status> {
     let here = |shard: Arc<Shard>, until: Instant| {
         let request = request.clone();
-        let cursor = request
-            .paging
-            .as_ref()
-            .and_then(|paging| paging.cursors.get(&shard.number.into()));
+        let cursor =
+            request.paging.as_ref().and_then(|paging| paging.cursors.get(&shard.number.into()));
         let only_changes = cursor.is_some_and(|cursor| cursor.next.is_none());
         let read = move || page(&shard, request, until);
         async move {
@@ -75,9 +69,7 @@ pub(super) async fn pages(
     let (parts, missing) = every_shard(api, call, request, here, rpc::paths::Traces).await?;
     // The asking node could not receive this, and one customer's rows cannot be divided.
     if call.forwarded
-        && parts
-            .iter()
-            .any(|part| prost::Message::encoded_len(part) > rpc::RESPONSE_BYTES)
+        && parts.iter().any(|part| prost::Message::encoded_len(part) > rpc::RESPONSE_BYTES)
     {
         let text = "a shard's part of this report is larger than 64 MiB; use fewer properties";
         return Err(errors::with_reason(Code::OutOfRange, "too_large", text));

@@ -61,46 +61,31 @@ impl<K: PartialEq + Clone, V> Recent<K, V> {
 
     fn bytes(&self, size: impl Fn(&V) -> usize) -> usize {
         let all = self.0.lock();
-        all.iter()
-            .filter_map(|(_, slot)| slot.get())
-            .map(size)
-            .sum()
+        all.iter().filter_map(|(_, slot)| slot.get()).map(size).sum()
     }
 }
 
 impl Snapshot {
     pub fn new(log: Log) -> Snapshot {
-        Snapshot {
-            log,
-            views: Recent(Mutex::default()),
-            reports: Recent(Mutex::default()),
-        }
+        Snapshot { log, views: Recent(Mutex::default()), reports: Recent(Mutex::default()) }
     }
 
     /// Returns a constructor for a snapshot of the same events with more columns. It keeps only the reports, which still
     /// hold, so that this log and its views can be freed first.
     pub fn widener(&self) -> impl FnOnce(Log) -> Snapshot + use<> {
         let reports = Recent(Mutex::new(self.reports.0.lock().clone()));
-        move |log| Snapshot {
-            reports,
-            ..Snapshot::new(log)
-        }
+        move |log| Snapshot { reports, ..Snapshot::new(log) }
     }
 
     /// Estimates the memory that the log, its views and its reports occupy.
     pub fn bytes(&self) -> usize {
-        let reports = self
-            .reports
-            .bytes(|report| report.as_ref().map_or(0, String::len));
+        let reports = self.reports.bytes(|report| report.as_ref().map_or(0, String::len));
         self.log.bytes() + self.views.bytes(Log::bytes) + reports
     }
 
     /// Returns a report if it has been computed already.
     pub fn known(&self, question: &Question) -> Option<Result<String, Status>> {
-        self.reports
-            .slot(question, limits::CACHED_REPORTS)
-            .get()
-            .cloned()
+        self.reports.slot(question, limits::CACHED_REPORTS).get().cloned()
     }
 
     /// Computes a report, unless it is known. This blocks.
@@ -140,10 +125,7 @@ impl Snapshot {
     fn unknown_exclusions(&self, view: &View) -> Vec<Value> {
         let (exclude, columns) = &view.exclude;
         let each = exclude.iter().flat_map(|one| {
-            let query = Query {
-                where_: one.clone(),
-                ..Query::default()
-            };
+            let query = Query { where_: one.clone(), ..Query::default() };
             report::warnings(&self.log.with_variables(self.indexes(columns)), &query)
         });
         each.map(|warning| json!(warning)).collect()
@@ -177,9 +159,7 @@ impl View {
         columns: &[(String, Column)],
     ) -> (Vec<Where>, Vec<(String, Column)>) {
         let tested = || query.exclude.iter().flat_map(Where::properties);
-        let columns = columns
-            .iter()
-            .filter(|(name, _)| tested().any(|one| one.key() == *name));
+        let columns = columns.iter().filter(|(name, _)| tested().any(|one| one.key() == *name));
         (query.exclude.clone(), columns.cloned().collect())
     }
 
@@ -189,16 +169,11 @@ impl View {
             let titles: HashMap<&str, &str> = titles().collect();
             log.with_only(|name| {
                 let kind = name.split('+').next().unwrap_or(name);
-                let mut names = [Some(name), titles.get(kind).copied()]
-                    .into_iter()
-                    .flatten();
+                let mut names = [Some(name), titles.get(kind).copied()].into_iter().flatten();
                 names.any(|name| self.prefixes.iter().any(|prefix| name.starts_with(prefix)))
             })
         });
-        let log = selected
-            .as_ref()
-            .unwrap_or(log)
-            .with_titles(titles(), self.show_titles);
+        let log = selected.as_ref().unwrap_or(log).with_titles(titles(), self.show_titles);
         match &self.definition {
             Some(definition) => definition.view(&log),
             None => log,

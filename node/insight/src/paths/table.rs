@@ -224,10 +224,7 @@ impl Table {
         let count = api.shards.count();
         let mut request = match &self.key.fallback {
             Some(fallback) => fallback.request(&self.needs)?,
-            None => v1::TracesRequest {
-                table: Some(self.needs.to_wire()),
-                ..Default::default()
-            },
+            None => v1::TracesRequest { table: Some(self.needs.to_wire()), ..Default::default() },
         };
         request.workspace.clone_from(&self.key.workspace);
         // Without links, traces leave out repeated values.
@@ -243,9 +240,8 @@ impl Table {
             if request.table.is_some() && pages.iter().any(|shard| shard.table.is_none()) {
                 return Err(Failure::NoRows);
             }
-            let is_exact = pages
-                .iter()
-                .all(|shard| shard.page.as_ref().is_none_or(|page| page.last));
+            let is_exact =
+                pages.iter().all(|shard| shard.page.as_ref().is_none_or(|page| page.last));
             let coverage = Coverage {
                 positions: pages.iter().filter_map(|shard| shard.position).collect(),
                 missing_shards,
@@ -290,15 +286,10 @@ impl Table {
     }
 
     fn update(&self, records: &mut Records, pages: Vec<v1::ShardTraces>, count: u16) {
-        let restarted: Vec<u32> = pages
-            .iter()
-            .filter(|shard| is_first(shard))
-            .map(number_of)
-            .collect();
+        let restarted: Vec<u32> =
+            pages.iter().filter(|shard| is_first(shard)).map(number_of).collect();
         let lists = pages.iter().filter_map(|shard| shard.page.as_ref());
-        let mut changed: Vec<u64> = lists
-            .flat_map(|page| page.replaced.iter().copied())
-            .collect();
+        let mut changed: Vec<u64> = lists.flat_map(|page| page.replaced.iter().copied()).collect();
         if !restarted.is_empty() {
             let is_restarted = |hash: &u64| restarted.contains(&shard_of(*hash, count).0.into());
             changed.extend(records.all.keys().copied().filter(is_restarted));
@@ -333,9 +324,7 @@ impl Table {
                 let (table, catalog) = (self.clone(), api.catalog.newest());
                 background::run(move || {
                     let contents = table.contents(&state, &catalog);
-                    let logs = wanted
-                        .into_iter()
-                        .map(|one| table.logs.build(one, contents));
+                    let logs = wanted.into_iter().map(|one| table.logs.build(one, contents));
                     logs.collect()
                 })
                 .await?
@@ -370,10 +359,7 @@ impl Table {
 
 /// Whether trying again would fail in the same way.
 pub(super) fn is_lasting(status: &Status) -> bool {
-    !matches!(
-        status.code(),
-        Code::Unavailable | Code::DeadlineExceeded | Code::Cancelled
-    )
+    !matches!(status.code(), Code::Unavailable | Code::DeadlineExceeded | Code::Cancelled)
 }
 
 fn number_of(shard: &v1::ShardTraces) -> u32 {
@@ -387,24 +373,15 @@ fn is_first(shard: &v1::ShardTraces) -> bool {
 
 fn has_news(shard: &v1::ShardTraces) -> bool {
     is_first(shard)
-        || shard
-            .page
-            .as_ref()
-            .is_some_and(|page| !page.replaced.is_empty())
-        || shard
-            .table
-            .as_ref()
-            .is_some_and(|page| !page.hashes.is_empty())
+        || shard.page.as_ref().is_some_and(|page| !page.replaced.is_empty())
+        || shard.table.as_ref().is_some_and(|page| !page.hashes.is_empty())
         || !(shard.customers.is_empty() && shard.linked.is_empty())
 }
 
 fn percent_read(paging: &v1::TracePaging, count: u16) -> u64 {
     // The shards divide the hashes evenly, in order.
     let within_shard = |next: u64| next.wrapping_mul(count.into()) / (u64::MAX / 100);
-    let percents = paging
-        .cursors
-        .values()
-        .map(|cursor| cursor.next.map_or(100, within_shard));
+    let percents = paging.cursors.values().map(|cursor| cursor.next.map_or(100, within_shard));
     (percents.sum::<u64>() / u64::from(count)).min(99)
 }
 

@@ -6,10 +6,7 @@ use std::collections::HashMap;
 /// Gives each execution the changes of its customer's variables, up to the execution's end.
 pub(super) fn attach_to_executions(shards: &mut [v1::ShardTraces]) {
     let mut by_customer: HashMap<u64, Vec<v1::VariableChange>> = HashMap::new();
-    for record in shards
-        .iter_mut()
-        .flat_map(|shard| std::mem::take(&mut shard.signals))
-    {
+    for record in shards.iter_mut().flat_map(|shard| std::mem::take(&mut shard.signals)) {
         let changes = by_customer.entry(record.hash).or_default();
         changes.extend(record.changes);
         changes.sort_by_key(|change| change.time);
@@ -19,10 +16,7 @@ pub(super) fn attach_to_executions(shards: &mut [v1::ShardTraces]) {
         if let Some(changes) = by_customer.get(&trace.hash) {
             let until_end = changes.iter().take_while(|change| change.time <= end);
             // A rank counts signals, so it says nothing about stages.
-            let unranked = until_end.map(|change| v1::VariableChange {
-                rank: 0,
-                ..change.clone()
-            });
+            let unranked = until_end.map(|change| v1::VariableChange { rank: 0, ..change.clone() });
             trace.changes = unranked.collect();
         }
     }

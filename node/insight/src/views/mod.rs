@@ -76,10 +76,7 @@ impl ViewsService {
                 workspace: space.to_owned(),
                 name: request.name.clone(),
                 expected: request.expected_revision,
-                save: Some(CatalogView {
-                    address: request.address.clone(),
-                    ..Default::default()
-                }),
+                save: Some(CatalogView { address: request.address.clone(), ..Default::default() }),
             })))
         });
         changed.await.map_err(errors::not_changed)?;
@@ -124,8 +121,6 @@ impl ViewsService {
     ) -> Result<v1::ListViewsResponse, Status> {
         let space = workspace(&request.workspace)?;
         let views = self.api.catalog.views();
-        Ok(v1::ListViewsResponse {
-            views: views.of(space).map(|view| to_proto(view)).collect(),
-        })
+        Ok(v1::ListViewsResponse { views: views.of(space).map(|view| to_proto(view)).collect() })
     }
 }

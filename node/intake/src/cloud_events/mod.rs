@@ -95,11 +95,7 @@ pub async fn take(
         Err(status) => return answer::refused(StatusCode::BAD_REQUEST, status.message()),
     };
     let source = own_source(&state, &caller);
-    let call = CallContext {
-        caller,
-        trace: trace_of(&headers),
-        ..CallContext::internal()
-    };
+    let call = CallContext { caller, trace: trace_of(&headers), ..CallContext::internal() };
     let mut check = access::signals::SourceCheck::new(&api, &call, "/events");
     if let Err(status) = check.check(&api, &space, source.as_deref().unwrap_or_default()) {
         return access::routes::refusal(&status);

@@ -75,11 +75,7 @@ pub(super) fn opt_outs(
 ) -> v1::ImportResult {
     let mut result = v1::ImportResult::default();
     let consent = known.and_then(consent::resubscribed_at);
-    for opt_out in row
-        .opt_outs
-        .iter()
-        .filter(|opt_out| is_new || !opt_out.only_if_new)
-    {
+    for opt_out in row.opt_outs.iter().filter(|opt_out| is_new || !opt_out.only_if_new) {
         let reason = match opt_out.reason() {
             SuppressionReason::Unspecified => SuppressionReason::Unsubscribed,
             reason => reason,
@@ -105,10 +101,8 @@ pub(super) fn opt_outs(
             is_same(entry)
                 && (consent <= Some(Time(entry.at)) || (1..=entry.at).contains(&opt_out.at))
         };
-        let is_repeated = result
-            .suppressed
-            .iter()
-            .any(|entry| entry.address == address && is_same(entry));
+        let is_repeated =
+            result.suppressed.iter().any(|entry| entry.address == address && is_same(entry));
         if !is_repeated && !state.suppressions_of(space, &address).iter().any(covers) {
             result.suppressed.push(v1::Suppression {
                 address,
@@ -157,11 +151,7 @@ pub(super) fn assess(
     customer: &CustomerKey,
     row: &v1::ImportedCustomer,
 ) -> Result<v1::ImportResult, Status> {
-    let CustomerKey {
-        hash,
-        workspace,
-        key,
-    } = customer;
+    let CustomerKey { hash, workspace, key } = customer;
     let (view, now) = (shard.view(), clock::wall());
     let space = view.workspace_or_empty(workspace);
     let (bucket, _) = read::bucket(shard, *hash).map_err(|e| unreadable(&e))?;
@@ -190,9 +180,7 @@ pub(super) fn assess(
         // A signal could create a record, so the opt-out goes to the suppression list, which keeps only a hash.
         let mut by_address = row.clone();
         list_email(&mut by_address);
-        by_address
-            .opt_outs
-            .retain(|opt_out| !opt_out.address.is_empty());
+        by_address.opt_outs.retain(|opt_out| !opt_out.address.is_empty());
         let mut result = opt_outs(api, workspace, &by_address, None, false);
         reject(&mut result, ERASED);
         return Ok(result);
@@ -224,9 +212,7 @@ pub(super) fn assess(
         result.stays_unsubscribed = consent.unsubscribed_at.is_some() && !consent.phone_only;
     }
     let armed = effect.date_entries.into_iter();
-    result.date_entries = armed
-        .map(|(journey, at)| v1::ArmedEntry { journey, at: at.0 })
-        .collect();
+    result.date_entries = armed.map(|(journey, at)| v1::ArmedEntry { journey, at: at.0 }).collect();
     result.running_journeys = effect.running_journeys.into_iter().collect();
     Ok(result)
 }

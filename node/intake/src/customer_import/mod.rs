@@ -91,10 +91,8 @@ impl ImportService {
         let types = self.api.shards.signal_types.types(space).types;
         let keys: HashSet<String> = types.into_iter().map(|seen| seen.customer_key).collect();
         let view = self.api.catalog.newest();
-        let is_linked = |name: &str| {
-            view.identity(space)
-                .is_some_and(|settings| settings.rank(name).is_some())
-        };
+        let is_linked =
+            |name: &str| view.identity(space).is_some_and(|settings| settings.rank(name).is_some());
         for row in rows {
             let own = row.identifiers.first().map_or("", |key| key.name.as_str());
             let is_reached = |key: &String| key == own || (is_linked(key) && is_linked(own));
@@ -143,11 +141,7 @@ impl ImportService {
         let parts = shards
             .into_iter()
             .map(|(shard, rows)| self.ask_owner(call.of_shard(shard), shard, space, rows));
-        for (index, result) in try_join_all(Vec::from_iter(parts))
-            .await?
-            .into_iter()
-            .flatten()
-        {
+        for (index, result) in try_join_all(Vec::from_iter(parts)).await?.into_iter().flatten() {
             results[index] = result;
         }
         // Two rows for one customer would take turns to win, each time that the request is repeated.
@@ -172,14 +166,8 @@ impl ImportService {
         space: &str,
         row: &v1::ImportedCustomer,
     ) -> Result<Result<Identifier, String>, Status> {
-        let mut given = row
-            .identifiers
-            .iter()
-            .take(SIGNAL_IDENTIFIERS)
-            .map(normalised);
-        let first = given
-            .next()
-            .unwrap_or_else(|| Err("there is no identifier".to_owned()));
+        let mut given = row.identifiers.iter().take(SIGNAL_IDENTIFIERS).map(normalised);
+        let first = given.next().unwrap_or_else(|| Err("there is no identifier".to_owned()));
         let view = self.api.catalog.newest();
         let (Ok(key), Some(settings), false) = (&first, view.identity(space), call.forwarded)
         else {
@@ -218,11 +206,8 @@ impl ImportService {
             row.identifiers.insert(0, identifier_to(&customer.key));
             row
         }));
-        let request = v1::ImportCustomersRequest {
-            workspace: space.to_owned(),
-            customers,
-            dry_run: true,
-        };
+        let request =
+            v1::ImportCustomersRequest { workspace: space.to_owned(), customers, dry_run: true };
         let rows = Arc::new(rows);
         let here = |shard: Arc<Shard>, _: ReadFreshness| {
             let (api, rows) = (self.api.clone(), rows.clone());
@@ -230,21 +215,12 @@ impl ImportService {
                 let results = rows
                     .iter()
                     .map(|(_, customer, row)| assess::assess(&api, &shard, customer, row));
-                Ok(v1::ImportCustomersResponse {
-                    results: results.collect::<Result<_, Status>>()?,
-                })
+                Ok(v1::ImportCustomersResponse { results: results.collect::<Result<_, Status>>()? })
             })
         };
-        let response = self
-            .api
-            .owners
-            .read(&call, shard, &request, None, here, customers::Import)
-            .await?;
-        Ok(rows
-            .iter()
-            .map(|(index, ..)| *index)
-            .zip(response.results)
-            .collect())
+        let response =
+            self.api.owners.read(&call, shard, &request, None, here, customers::Import).await?;
+        Ok(rows.iter().map(|(index, ..)| *index).zip(response.results).collect())
     }
 
     async fn suppress(
@@ -260,10 +236,8 @@ impl ImportService {
                 suppressions: chunk.to_vec(),
                 actor: ACTOR.to_owned(),
             };
-            if let Some(rejected) = suppressions::add(&self.api, call, &request)
-                .await?
-                .rejected
-                .pop()
+            if let Some(rejected) =
+                suppressions::add(&self.api, call, &request).await?.rejected.pop()
             {
                 return Err(errors::invalid_field("customers", rejected.error));
             }
@@ -294,10 +268,7 @@ impl ImportService {
                 sent.push(result);
             }
         }
-        let batch = v1::SendBatchRequest {
-            workspace: space.to_owned(),
-            signals,
-        };
+        let batch = v1::SendBatchRequest { workspace: space.to_owned(), signals };
         let response = send_batch(&self.api, call, batch).await?;
         for (result, item) in sent.into_iter().zip(response.results) {
             match item.result {

@@ -44,12 +44,7 @@ pub struct Refusal {
 
 impl Refusal {
     pub fn new(status: StatusCode, outcome: Outcome, why: impl Into<String>) -> Refusal {
-        Refusal {
-            status,
-            retry_after: None,
-            outcome,
-            why: why.into(),
-        }
+        Refusal { status, retry_after: None, outcome, why: why.into() }
     }
 
     pub fn unauthorized(why: impl Into<String>) -> Refusal {
@@ -107,9 +102,7 @@ pub async fn permit(api: &HooksService) -> Result<OwnedSemaphorePermit, Refusal>
     let turn = api.deliveries.decoders.clone().acquire_owned();
     match tokio::time::timeout(limits::DEADLINE, turn).await {
         Ok(Ok(permit)) => Ok(permit),
-        _ => Err(Refusal::unavailable(
-            "this node is decoding too many requests",
-        )),
+        _ => Err(Refusal::unavailable("this node is decoding too many requests")),
     }
 }
 
@@ -230,17 +223,12 @@ impl Intake {
             [] => ("no events".to_owned(), String::new()),
             [single] => (single.message.clone(), single.customer.clone()),
             _ => {
-                let each = counts
-                    .iter()
-                    .map(|(o, count)| format!("{count} {}", o.name()));
+                let each = counts.iter().map(|(o, count)| format!("{count} {}", o.name()));
                 (each.collect::<Vec<_>>().join(", "), String::new())
             }
         };
-        let mut delivery = v1::Delivery {
-            customer,
-            events: delivered.listed(),
-            ..self.delivery(status, &said)
-        };
+        let mut delivery =
+            v1::Delivery { customer, events: delivered.listed(), ..self.delivery(status, &said) };
         if delivered.results.iter().any(EventResult::is_erased) {
             delivery.body.clear();
         }
@@ -267,11 +255,7 @@ impl Intake {
     }
 
     fn unrecorded(&self, opt_outs: Vec<Numbered>) -> Unrecorded<'_> {
-        Unrecorded {
-            backlog: &self.api.backlog,
-            hook: &self.hook,
-            opt_outs,
-        }
+        Unrecorded { backlog: &self.api.backlog, hook: &self.hook, opt_outs }
     }
 
     /// Records the opt-outs and sends the events in order. `is_hashed` says that their fallback ID is only a hash of the
@@ -282,8 +266,7 @@ impl Intake {
     pub async fn deliver(&self, mut items: Items, is_hashed: bool) -> Result<Delivered, Refusal> {
         hold_back_unidentified(&mut items);
         let admitted = self.admit(&items);
-        self.process(items, is_hashed, admitted, clock::wall().0)
-            .await
+        self.process(items, is_hashed, admitted, clock::wall().0).await
     }
 
     /// Like [`Intake::deliver`], for dropped events that have been given a time. The rate limit does not apply.
@@ -349,9 +332,8 @@ impl Intake {
                 && !may_repeat
                 && event.is_ok_and(|event| event.has_fallback_id && event.signal.time.is_none())
         }));
-        let (mut delivered, first_seen) = self
-            .send_events(items, may_repeat, recorder.failure.take())
-            .await;
+        let (mut delivered, first_seen) =
+            self.send_events(items, may_repeat, recorder.failure.take()).await;
         let results = &mut delivered.results;
         for (index, event) in followed {
             if results[index].has_conflict() && recorder.failure.is_none() {
@@ -364,13 +346,9 @@ impl Intake {
         });
         in_signals.record(&mut recorder).await;
         // An event that only shares its ID with an earlier one is not a retry, and its opt-outs take effect now.
-        let backdated = as_new
-            .into_iter()
-            .zip(&all)
-            .filter_map(|(new, (index, kept))| {
-                (new.1.time != kept.time && results[*index].outcome == Outcome::Conflict)
-                    .then_some(new)
-            });
+        let backdated = as_new.into_iter().zip(&all).filter_map(|(new, (index, kept))| {
+            (new.1.time != kept.time && results[*index].outcome == Outcome::Conflict).then_some(new)
+        });
         let backdated = self.unrecorded(backdated.collect());
         backdated.record(&mut recorder).await;
         personal.retain(|(index, one)| one.address.is_some() && results[*index].is_settled());
@@ -418,11 +396,7 @@ impl Intake {
         let (mut signals, mut repeatable) = (Vec::new(), Vec::new());
         let mut records = RecordEvents::default();
         for (index, item) in items.items.into_iter().enumerate() {
-            let key = item
-                .event
-                .as_ref()
-                .ok()
-                .and_then(|e| e.signal.identifiers.first());
+            let key = item.event.as_ref().ok().and_then(|e| e.signal.identifiers.first());
             let mut result = EventResult::unsent(key, item.excerpt);
             match item.event {
                 Ok(event) if event.signal.encoded_len() <= SIGNAL_BYTES => {
@@ -504,10 +478,8 @@ impl Intake {
                 indexes.push(index);
                 chunk.push(signal);
             }
-            let batch = v1::SendBatchRequest {
-                workspace: self.hook.workspace.clone(),
-                signals: chunk,
-            };
+            let batch =
+                v1::SendBatchRequest { workspace: self.hook.workspace.clone(), signals: chunk };
             match send_batch(&self.api, CallContext::internal(), batch).await {
                 Ok(sent) => {
                     for (&index, result) in indexes.iter().zip(sent.results) {
@@ -519,10 +491,7 @@ impl Intake {
                 }
                 Err(status) => indexes.iter().for_each(|&i| results[i].defer(&status)),
             }
-            if indexes
-                .iter()
-                .any(|&i| results[i].outcome == Outcome::Deferred)
-            {
+            if indexes.iter().any(|&i| results[i].outcome == Outcome::Deferred) {
                 break;
             }
         }

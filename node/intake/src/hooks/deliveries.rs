@@ -78,10 +78,9 @@ pub type Counts = BTreeMap<Outcome, u64>;
 
 /// Converts counts for the API.
 pub fn counts_to_proto(counts: &Counts) -> Vec<HookCount> {
-    let each = counts.iter().map(|(outcome, count)| HookCount {
-        outcome: outcome.name().to_owned(),
-        count: *count,
-    });
+    let each = counts
+        .iter()
+        .map(|(outcome, count)| HookCount { outcome: outcome.name().to_owned(), count: *count });
     each.collect()
 }
 
@@ -266,8 +265,7 @@ impl Deliveries {
     pub fn counts(&self) -> Vec<((String, String), Counts)> {
         let hooks = self.hooks.lock();
         let each = hooks.iter();
-        each.map(|(key, state)| (key.clone(), state.counts.clone()))
-            .collect()
+        each.map(|(key, state)| (key.clone(), state.counts.clone())).collect()
     }
 
     /// Drops the state of hooks that no longer exist.

@@ -55,10 +55,7 @@ impl Intake {
         let kept = if results.iter().any(EventResult::is_erased) {
             Err("the request also has data of an erased customer".to_owned())
         } else if original.request.body.len() > BODY_BYTES {
-            Err(format!(
-                "the request is larger than {} MiB",
-                BODY_BYTES >> 20
-            ))
+            Err(format!("the request is larger than {} MiB", BODY_BYTES >> 20))
         } else {
             let change = HookDataChange {
                 drop: vec![self.entry(original, results, shorten(&first.message))],
@@ -71,10 +68,8 @@ impl Intake {
         };
         if let Err(why) = kept {
             for result in results.iter_mut().filter(|result| result.is_dropped()) {
-                result.message = format!(
-                    "{}; it may not be available for a replay: {why}",
-                    result.message
-                );
+                result.message =
+                    format!("{}; it may not be available for a replay: {why}", result.message);
             }
         }
     }
@@ -157,9 +152,7 @@ pub(super) async fn get(
 }
 
 fn catalog_change(change: HookDataChange) -> Change {
-    Change::HookData(HookDataChanges {
-        changes: vec![change],
-    })
+    Change::HookData(HookDataChanges { changes: vec![change] })
 }
 
 /// Handles `HookEvents.Discard`.

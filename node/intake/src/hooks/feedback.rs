@@ -67,10 +67,7 @@ pub struct Limits {
 
 impl Default for Limits {
     fn default() -> Limits {
-        Limits {
-            waiting: Arc::new(Semaphore::new(WAITING)),
-            running: Semaphore::new(RUNNING),
-        }
+        Limits { waiting: Arc::new(Semaphore::new(WAITING)), running: Semaphore::new(RUNNING) }
     }
 }
 
@@ -102,10 +99,8 @@ pub(super) fn start(
         }
     }
     let waiting = service.feedback.waiting.clone();
-    let permit = waiting
-        .try_acquire_many_owned(reports.len() as u32)
-        .ok()
-        .filter(|_| !reports.is_empty());
+    let permit =
+        waiting.try_acquire_many_owned(reports.len() as u32).ok().filter(|_| !reports.is_empty());
     let task = permit.map(|permit| {
         let (service, hook) = (service.clone(), hook.clone());
         tokio::spawn(async move {
@@ -194,8 +189,7 @@ impl Report {
     /// The valid identifiers that its event names.
     fn keys(&self) -> Vec<Identifier> {
         let all = self.opt_out.identifiers.iter();
-        all.filter_map(|one| Identifier::new(&one.name, &one.value).ok())
-            .collect()
+        all.filter_map(|one| Identifier::new(&one.name, &one.value).ok()).collect()
     }
 
     /// Whether it quotes the `Message-ID` of the email with this idempotency key.
@@ -205,11 +199,7 @@ impl Report {
 
     /// Whether the report can be about a message, provided that it was sent. A report with a `Message-ID` fits no other email.
     fn fits(&self, message: &MessageRecord) -> bool {
-        let within = if self.is_complaint {
-            COMPLAINTS_WITHIN
-        } else {
-            BOUNCES_WITHIN
-        };
+        let within = if self.is_complaint { COMPLAINTS_WITHIN } else { BOUNCES_WITHIN };
         let period = self.time.saturating_sub(within.0)..=self.time + RECORDING_MARGIN.0;
         let is_timely = message.created_at <= self.time + CLOCK_MARGIN.0
             && message.sent_at.is_none_or(|at| period.contains(&at));
@@ -233,11 +223,8 @@ impl Report {
             let page = Box::pin(customers.list(CallContext::internal(), request.clone())).await?;
             for found in page.customers {
                 // The search also finds longer addresses that contain this one.
-                let mut texts = found
-                    .identifiers
-                    .iter()
-                    .map(|one| &one.value)
-                    .chain(found.matches.values());
+                let mut texts =
+                    found.identifiers.iter().map(|one| &one.value).chain(found.matches.values());
                 if texts.any(|text| Recipients::read(text).addresses.contains(&self.address)) {
                     keys.extend(found.identifiers.first().cloned().map(identifier_from));
                 }
@@ -259,15 +246,10 @@ impl Report {
     ) -> Result<Vec<Email>, Status> {
         let mut keys = BTreeSet::from_iter(Identifier::new(EMAIL, &self.address));
         keys.extend(self.keys());
-        let mut found = self
-            .latest_of(api, workspace, keys.clone(), is_patient)
-            .await?;
+        let mut found = self.latest_of(api, workspace, keys.clone(), is_patient).await?;
         if !found.iter().any(|((sent, _), _)| self.names(&sent.id)) {
             let others = BTreeSet::from_iter(self.search(api, workspace).await?);
-            found.extend(
-                self.latest_of(api, workspace, &others - &keys, is_patient)
-                    .await?,
-            );
+            found.extend(self.latest_of(api, workspace, &others - &keys, is_patient).await?);
         }
         if let Some((named, _)) = found.iter().find(|((sent, _), _)| self.names(&sent.id)) {
             return Ok(vec![named.clone()]);
@@ -291,10 +273,8 @@ impl Report {
     /// Whether a live journey has the address as a fixed staff recipient.
     fn is_about_staff(&self, api: &ApiContext, workspace: &str) -> bool {
         let view = api.catalog.newest();
-        let journeys = view
-            .workspace(workspace)
-            .into_iter()
-            .flat_map(|space| space.journeys.values());
+        let journeys =
+            view.workspace(workspace).into_iter().flat_map(|space| space.journeys.values());
         let mut live = journeys
             .filter(|journey| !journey.deleted)
             .filter_map(|journey| journey.live()?.compiled.clone().ok());
@@ -330,21 +310,14 @@ impl Report {
                 fitting.retain(|message| self.names(&message.id));
             }
             if is_patient
-                && fitting
-                    .iter()
-                    .any(|message| message.status() == MessageStatus::Waiting)
+                && fitting.iter().any(|message| message.status() == MessageStatus::Waiting)
             {
-                return Err(Status::unavailable(
-                    "an email to the address may just have been sent",
-                ));
+                return Err(Status::unavailable("an email to the address may just have been sent"));
             }
             // A report is a repeat if nothing has been sent since the previous one.
             let latest = fitting.iter().max_by_key(|message| {
-                let reported = if self.is_complaint {
-                    message.complained_at
-                } else {
-                    message.bounced_at
-                };
+                let reported =
+                    if self.is_complaint { message.complained_at } else { message.bounced_at };
                 message.sent_at.and(reported).or(message.sent_at)
             });
             if let Some(latest) = latest {
@@ -371,9 +344,7 @@ impl Report {
         };
         let past = past_of(&*api.router, workspace, &customer, request, call.until).await;
         let earlier = past.map_err(|error| unreadable(&error))?.signals;
-        Ok(earlier
-            .iter()
-            .all(|one| one.occurred.abs_diff(self.time) >= DAY.0.unsigned_abs()))
+        Ok(earlier.iter().all(|one| one.occurred.abs_diff(self.time) >= DAY.0.unsigned_abs()))
     }
 
     /// The signal for the email's record, and the common one if the hook asks for it.
@@ -439,10 +410,7 @@ impl Report {
                 other => errors::status_of(other),
             };
             // The customer has been erased, or the provider has reported the same thing in other words.
-            if !matches!(
-                status.code(),
-                Code::FailedPrecondition | Code::AlreadyExists
-            ) {
+            if !matches!(status.code(), Code::FailedPrecondition | Code::AlreadyExists) {
                 return Err(status);
             }
         }

@@ -47,24 +47,13 @@ async fn receive(
     headers: HeaderMap,
     body: Result<Bytes, BytesRejection>,
 ) -> Response {
-    let request = Request {
-        headers: super::receive::sender_headers(&headers),
-        ..Request::default()
-    };
+    let request =
+        Request { headers: super::receive::sender_headers(&headers), ..Request::default() };
     let wants_json = request.header("accept").starts_with("application/json");
-    let found = api
-        .catalog
-        .state()
-        .hooks
-        .find(&token, clock::wall().0)
-        .cloned();
+    let found = api.catalog.state().hooks.find(&token, clock::wall().0).cloned();
     let found = found.map(|hook| (definition(&hook), hook));
     let result = match found.filter(|(settings, _)| settings.form.is_some()) {
-        None => Err(deliver::unknown(
-            &api,
-            StatusCode::NOT_FOUND,
-            "this form no longer exists",
-        )),
+        None => Err(deliver::unknown(&api, StatusCode::NOT_FOUND, "this form no longer exists")),
         Some((settings, hook)) => {
             let intake = Intake::new(api, hook, settings);
             let result = submit(&intake, &connection, request, body).await;
@@ -102,33 +91,18 @@ async fn submit(
         )
     })?;
     request.body = body.to_vec();
-    let id = format!(
-        "{:032x}-{}",
-        xxh3_128(&body),
-        intake.arrived_at / REPEAT_PERIOD
-    );
+    let id = format!("{:032x}-{}", xxh3_128(&body), intake.arrived_at / REPEAT_PERIOD);
     let items = public_form::items(&intake.settings, &request, &id)?;
-    let event = items
-        .items
-        .first()
-        .and_then(|item| item.event.as_ref().ok());
+    let event = items.items.first().and_then(|item| item.event.as_ref().ok());
     let address = event.map_or("", |event| event.signal.identifiers[0].value.as_str());
     let limits = [
-        Limit::of_source(
-            &intake.hook,
-            &form,
-            connection.address.map(|from| from.ip()),
-        ),
+        Limit::of_source(&intake.hook, &form, connection.address.map(|from| from.ip())),
         Limit::of_address(&intake.hook, &form, address),
     ];
     let allowances = &intake.api.allowances;
     if !allowances.take(&limits) {
         let why = "there have been too many submissions; try again later";
-        return Err(Refusal::new(
-            StatusCode::TOO_MANY_REQUESTS,
-            Outcome::RateLimited,
-            why,
-        ));
+        return Err(Refusal::new(StatusCode::TOO_MANY_REQUESTS, Outcome::RateLimited, why));
     }
     let delivered = Box::pin(intake.deliver(items, false)).await;
     let delivered = delivered.inspect_err(|_| allowances.refund(&limits))?;

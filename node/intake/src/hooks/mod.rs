@@ -79,10 +79,7 @@ async fn validate(service: &HooksService, hook: Option<v1::Hook>) -> Result<v1::
             api.require(Feature::SignUps)?;
         }
         validate::secret(&hook, definition.as_ref())?;
-        for feature in definition
-            .iter()
-            .flat_map(|definition| &definition.features)
-        {
+        for feature in definition.iter().flat_map(|definition| &definition.features) {
             api.require(*feature)?;
         }
         Ok(hook)
@@ -106,10 +103,9 @@ fn first_generation() -> Result<u32, Status> {
 
 /// Adds another node's deliveries and counts.
 fn merge(all: &mut v1::GetHookResponse, other: v1::GetHookResponse) {
-    for (list, more) in [
-        (&mut all.deliveries, other.deliveries),
-        (&mut all.failures, other.failures),
-    ] {
+    for (list, more) in
+        [(&mut all.deliveries, other.deliveries), (&mut all.failures, other.failures)]
+    {
         list.extend(more);
         list.sort_by_key(|delivery| std::cmp::Reverse(delivery.at));
         list.truncate(KEPT);
@@ -152,11 +148,7 @@ impl HooksService {
         if request.hook.as_ref().is_some_and(validate::is_general) {
             self.api.require(Feature::GeneralHooks)?;
         }
-        if request
-            .hook
-            .as_ref()
-            .is_some_and(|hook| hook.form.is_some())
-        {
+        if request.hook.as_ref().is_some_and(|hook| hook.form.is_some()) {
             self.api.require(Feature::SignUps)?;
         }
         self.authorize_merges(&call, &request).await?;
@@ -171,9 +163,7 @@ impl HooksService {
         request: &v1::PutHookRequest,
     ) -> Result<(), Status> {
         let (space, state) = (workspace(&request.workspace)?, self.api.catalog.state());
-        let allowed = call
-            .caller
-            .require(&state.access, Permission::ExecutionsOverride, space);
+        let allowed = call.caller.require(&state.access, Permission::ExecutionsOverride, space);
         let (Err(refusal), Some(hook)) = (allowed, request.hook.clone()) else {
             return Ok(());
         };
@@ -203,12 +193,7 @@ impl HooksService {
             .hooks()
             .get(space, &hook.name)
             .and_then(|stored| definition(stored).check);
-        if let Some(v1::HookCheck {
-            secret_env,
-            secret_file,
-            ..
-        }) = &mut hook.check
-        {
+        if let Some(v1::HookCheck { secret_env, secret_file, .. }) = &mut hook.check {
             let kept = stored.is_some_and(|old| {
                 old.secret_env == *secret_env && old.secret_file == *secret_file
             });
@@ -283,12 +268,7 @@ impl HooksService {
             .get(space, &hook.name)
             .map(|one| self.credentials(&all, one, one.generation))
             .unwrap_or_default();
-        Ok(v1::PutHookResponse {
-            hook: Some(hook),
-            address,
-            warnings,
-            write_key,
-        })
+        Ok(v1::PutHookResponse { hook: Some(hook), address, warnings, write_key })
     }
 
     pub(crate) async fn preview(
@@ -399,40 +379,23 @@ impl HooksService {
         if !call.forwarded {
             let others = self.api.owners.others().into_iter().map(|node| {
                 let request = &request;
-                async move {
-                    self.api
-                        .owners
-                        .forward(node, &call, request, rpc::hooks::Get)
-                        .await
-                }
+                async move { self.api.owners.forward(node, &call, request, rpc::hooks::Get).await }
             });
             // A node that does not respond is left out.
-            for answer in futures::future::join_all(others)
-                .await
-                .into_iter()
-                .flatten()
-            {
+            for answer in futures::future::join_all(others).await.into_iter().flatten() {
                 merge(&mut seen, answer);
             }
         }
-        if !call
-            .caller
-            .may_see_quotes(&self.api.catalog.access(), space)
-        {
+        if !call.caller.may_see_quotes(&self.api.catalog.access(), space) {
             let all = seen.deliveries.iter_mut().chain(&mut seen.failures);
             all.for_each(quotes::hide_delivery);
         }
         let definition = definition(&hook);
         let any_audience = validate::audience_warning(&definition).await;
         let ours = definition.check.as_ref().is_some_and(|check| {
-            [
-                &definition.document,
-                &check.header,
-                &check.secret_env,
-                &check.secret_file,
-            ]
-            .into_iter()
-            .all(String::is_empty)
+            [&definition.document, &check.header, &check.secret_env, &check.secret_file]
+                .into_iter()
+                .all(String::is_empty)
         });
         let old = hook.generation.checked_sub(1);
         let old = old.filter(|_| hook.old_until > clock::wall().0);
@@ -462,20 +425,12 @@ impl HooksService {
             address,
             write_key,
             old_until: old.map(|_| hook.old_until),
-            secret: if ours {
-                own_secret(&all, &hook)
-            } else {
-                String::new()
-            },
+            secret: if ours { own_secret(&all, &hook) } else { String::new() },
             ..seen
         })
     }
 }
 
 fn change(space: &str, name: &str, save: Option<CatalogHook>) -> Change {
-    Change::Hook(HookChange {
-        workspace: space.to_owned(),
-        name: name.to_owned(),
-        save,
-    })
+    Change::Hook(HookChange { workspace: space.to_owned(), name: name.to_owned(), save })
 }

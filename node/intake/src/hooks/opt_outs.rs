@@ -52,13 +52,7 @@ pub(super) struct Arrival {
 impl Arrival {
     /// An address that has belonged to the customer of `owner` since `time`.
     pub fn at(index: usize, owner: &Identifier, address: String, time: i64) -> Arrival {
-        Arrival {
-            index,
-            owner: identifier_to(owner),
-            address,
-            time,
-            is_key: true,
-        }
+        Arrival { index, owner: identifier_to(owner), address, time, is_key: true }
     }
 
     /// The arrivals in a request, if its hook can receive opt-outs that have no address.
@@ -307,9 +301,8 @@ impl<'a> Recorder<'a> {
 
     /// Adds the opt-outs that have an address to the suppression list.
     async fn list(&mut self, opt_outs: &[Numbered]) {
-        let entries: Vec<_> = (opt_outs.iter())
-            .filter_map(|(index, one)| Some((*index, self.entry(one)?)))
-            .collect();
+        let entries: Vec<_> =
+            (opt_outs.iter()).filter_map(|(index, one)| Some((*index, self.entry(one)?))).collect();
         for chunk in entries.chunks(limits::SUPPRESSIONS_AT_ONCE) {
             let request = v1::AddSuppressionsRequest {
                 workspace: self.hook.workspace.clone(),
@@ -328,9 +321,7 @@ impl<'a> Recorder<'a> {
 }
 
 fn at_addresses((index, opt_out): &Numbered, addresses: Vec<String>) -> Vec<Numbered> {
-    let each = addresses.into_iter().map(|address| OptOut {
-        address: Some(address),
-        ..opt_out.clone()
-    });
+    let each =
+        addresses.into_iter().map(|address| OptOut { address: Some(address), ..opt_out.clone() });
     each.map(|one| (*index, one)).collect()
 }

@@ -59,9 +59,7 @@ struct Follower<'a> {
 impl Intake {
     fn identity(&self) -> Settings {
         let view = self.api.catalog.newest();
-        view.identity(&self.hook.workspace)
-            .cloned()
-            .unwrap_or_default()
+        view.identity(&self.hook.workspace).cloned().unwrap_or_default()
     }
 
     /// Makes the merges that a request's events imply, and dates their addresses. Returns the addresses that have come to
@@ -114,12 +112,7 @@ impl<'a> Follower<'a> {
     fn new(intake: &'a Intake, settings: &'a Settings, event: &'a mut Event) -> Option<Self> {
         let person = event.person.clone()?;
         let is_available = intake.api.catalog.level().has(Feature::HookPeople);
-        is_available.then_some(Follower {
-            intake,
-            settings,
-            person,
-            event,
-        })
+        is_available.then_some(Follower { intake, settings, person, event })
     }
 
     fn time(&self) -> i64 {
@@ -134,17 +127,11 @@ impl<'a> Follower<'a> {
 
     /// Whether the event predates the erasure of one of its identifiers. A merge would then bring that person back.
     fn predates_erasure(&self) -> bool {
-        let (state, address) = (
-            self.intake.api.catalog.state(),
-            address_of(&self.event.signal),
-        );
+        let (state, address) = (self.intake.api.catalog.state(), address_of(&self.event.signal));
         let ids = self.person.same.iter().chain(&self.person.duplicates);
         ids.chain(&address).any(|id| {
             let record = RecordId::of(&self.intake.hook.workspace, id).to_string();
-            state
-                .erasures
-                .of_record(&record)
-                .any(|erasure| erasure.at >= self.time())
+            state.erasures.of_record(&record).any(|erasure| erasure.at >= self.time())
         })
     }
 
@@ -157,11 +144,7 @@ impl<'a> Follower<'a> {
         let is_duplicate = self.person.duplicates.contains(from);
         let cause = LinkCause::Signal {
             source: signal.source.clone(),
-            id: if is_duplicate {
-                duplicate_cause(from)
-            } else {
-                signal.id.clone()
-            },
+            id: if is_duplicate { duplicate_cause(from) } else { signal.id.clone() },
             kind: signal.r#type.clone(),
         };
         let terms = stored::Freeze {
@@ -174,10 +157,9 @@ impl<'a> Follower<'a> {
         let mut router = Router::new(&*intake.api.router, &intake.hook.workspace, until);
         match Box::pin(router.merge_on(self.settings, (from, into), &terms)).await {
             Ok(_) => {}
-            Err(Failure::Refused(why)) => self
-                .event
-                .notes
-                .push(format!("{from} was not merged: {why}")),
+            Err(Failure::Refused(why)) => {
+                self.event.notes.push(format!("{from} was not merged: {why}"))
+            }
             Err(Failure::TimedOut) => return Err(merging()),
         }
         Ok(())
@@ -185,21 +167,13 @@ impl<'a> Follower<'a> {
 
     fn add_identifiers(&mut self, index: usize) -> Option<Arrival> {
         let (time, person, signal) = (self.time(), &self.person, &mut self.event.signal);
-        let address = person
-            .email
-            .as_ref()
-            .filter(|_| address_of(signal).is_none())?;
+        let address = person.email.as_ref().filter(|_| address_of(signal).is_none())?;
         signal.identifiers.push(identifier_to(address));
         Some(Arrival::at(index, &person.id, address.value.clone(), time))
     }
 
     async fn merge_ids(&mut self, index: usize) -> Result<Vec<Arrival>, Status> {
-        let Person {
-            id,
-            same,
-            duplicates,
-            ..
-        } = self.person.clone();
+        let Person { id, same, duplicates, .. } = self.person.clone();
         if !self.person.is_merge() {
             return Ok(Vec::new());
         }
@@ -214,10 +188,7 @@ impl<'a> Follower<'a> {
                 false => Some(format!("the workspace does not link `{}`", id.name)),
             };
             match &refusal {
-                Some(why) => self
-                    .event
-                    .notes
-                    .push(format!("{from} was not merged: {why}")),
+                Some(why) => self.event.notes.push(format!("{from} was not merged: {why}")),
                 None => self.merge(from, into).await?,
             }
             if refusal.is_none() || !is_linked {
@@ -231,9 +202,7 @@ impl<'a> Follower<'a> {
         }
         // These inherit an opt-out but not a bounce, which concerns only one of them.
         let each = addresses.into_iter();
-        Ok(each
-            .map(|address| Arrival::at(index, &id, address, i64::MAX))
-            .collect())
+        Ok(each.map(|address| Arrival::at(index, &id, address, i64::MAX)).collect())
     }
 
     /// Gives the event's customer the addresses of those who cannot be merged with them, so that an opt-out finds them.
@@ -242,16 +211,9 @@ impl<'a> Follower<'a> {
         let Some(kept) = addresses.last().filter(|_| address_of(signal).is_none()) else {
             return;
         };
-        let valid = addresses
-            .iter()
-            .rev()
-            .flat_map(|one| Identifier::new(EMAIL, one));
-        signal
-            .identifiers
-            .extend(valid.map(|one| identifier_to(&one)));
-        signal
-            .identifiers
-            .truncate(sojourn_journey::limits::SIGNAL_IDENTIFIERS);
+        let valid = addresses.iter().rev().flat_map(|one| Identifier::new(EMAIL, one));
+        signal.identifiers.extend(valid.map(|one| identifier_to(&one)));
+        signal.identifiers.truncate(sojourn_journey::limits::SIGNAL_IDENTIFIERS);
         signal.address_time = Some(UNDATED.0);
         // Without an attribute, a signal that nothing uses creates no record.
         if signal.attributes.is_empty() {
@@ -327,11 +289,7 @@ impl<'a> Follower<'a> {
     /// The type of record that supplied the customer's current address, if it came through this hook.
     fn address_origin<'c>(&self, customer: &'c Customer) -> Option<&'c str> {
         let current = Identifier::new(EMAIL, &customer.address(EMAIL)?).ok()?;
-        let linked = if current == customer.key {
-            &self.person.id
-        } else {
-            &current
-        };
+        let linked = if current == customer.key { &self.person.id } else { &current };
         let mut links = customer.links.linked.iter();
         match &links.find(|link| link.identifier == *linked)?.cause {
             LinkCause::Signal { source, kind, .. } if *source == self.event.signal.source => {

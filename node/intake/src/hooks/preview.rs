@@ -18,9 +18,7 @@ pub(super) fn preview(
     identity: Option<&Settings>,
 ) -> Result<v1::PreviewHookResponse, Status> {
     let request = request(&sample);
-    let hook = sample
-        .hook
-        .ok_or_else(|| invalid_field("hook", "it is missing"))?;
+    let hook = sample.hook.ok_or_else(|| invalid_field("hook", "it is missing"))?;
     let items = match validate::mapping(&hook)? {
         Some(definition) => document_items(&hook.name, &definition, &request),
         None if hook.write_key.is_some() => segment_items(&hook, identity, &request),
@@ -29,9 +27,8 @@ pub(super) fn preview(
     };
     let items = items.map_err(|why| invalid_field("body", why.to_string()))?;
     let items = items.items.into_iter();
-    let response = v1::PreviewHookResponse {
-        events: items.map(|item| event(item, check_signal)).collect(),
-    };
+    let response =
+        v1::PreviewHookResponse { events: items.map(|item| event(item, check_signal)).collect() };
     if response.encoded_len() > crate::limits::PAGE_BYTES {
         let why = "its signals are too large to show; use a sample with fewer events";
         return Err(invalid_field("body", why));
@@ -44,11 +41,7 @@ fn segment_items(
     identity: Option<&Settings>,
     request: &Request,
 ) -> Result<Items, Unreadable> {
-    let source = Source {
-        hook,
-        identity,
-        now: clock::wall().0,
-    };
+    let source = Source { hook, identity, now: clock::wall().0 };
     let envelope = Envelope::parse(&request.body)?;
     if envelope.is_batch() {
         return envelope.items(source, None, DERIVED_ID);
@@ -59,9 +52,7 @@ fn segment_items(
         r#type: String,
     }
     let typed = serde_json::from_slice::<Typed>(&request.body).ok();
-    let call = typed
-        .as_ref()
-        .map_or(CALLS[0], |typed| typed.r#type.as_str());
+    let call = typed.as_ref().map_or(CALLS[0], |typed| typed.r#type.as_str());
     envelope.items(source, Some(call), DERIVED_ID)
 }
 

@@ -38,11 +38,7 @@ pub fn routes(api: HooksService) -> Router {
 /// How a request ends if it is not refused.
 enum Handled {
     Handshake(Reply),
-    Events {
-        items: Items,
-        original: Box<Original>,
-        answer: Option<Reply>,
-    },
+    Events { items: Items, original: Box<Original>, answer: Option<Reply> },
 }
 
 async fn receive(
@@ -57,12 +53,7 @@ async fn receive(
     }
     let below = uri.path().strip_prefix("/hooks/").unwrap_or_default();
     let (token, path) = below.split_once('/').unwrap_or((below, ""));
-    let found = api
-        .catalog
-        .state()
-        .hooks
-        .find(token, clock::wall().0)
-        .cloned();
+    let found = api.catalog.state().hooks.find(token, clock::wall().0).cloned();
     let found = found.map(|hook| (definition(&hook), hook));
     let Some((settings, hook)) =
         found.filter(|(settings, _)| settings.write_key.is_none() && settings.form.is_none())
@@ -85,11 +76,7 @@ async fn receive(
             intake.handshake();
             return custom(reply);
         }
-        Ok(Handled::Events {
-            items,
-            original,
-            answer,
-        }) => (items, original, answer),
+        Ok(Handled::Events { items, original, answer }) => (items, original, answer),
     };
     // The notice of a deletion must leave no personal data behind.
     let is_deletion = |item: &Item| item.opt_outs.iter().any(|o| o.reason == Reason::Deleted);
@@ -151,11 +138,7 @@ async fn handle(
 }
 
 fn probe() -> Handled {
-    Handled::Handshake(Reply {
-        status: 200,
-        content_type: "text/plain",
-        body: String::new(),
-    })
+    Handled::Handshake(Reply { status: 200, content_type: "text/plain", body: String::new() })
 }
 
 fn wrong_method(request: &Request) -> Refusal {
@@ -206,11 +189,7 @@ async fn with_pointers(intake: &mut Intake, request: Request) -> Result<Handled,
     decode(&intake.api, move || {
         Ok(Handled::Events {
             items: pointer_items(&settings, &request, &id)?,
-            original: Box::new(Original {
-                request,
-                id,
-                is_hashed,
-            }),
+            original: Box::new(Original { request, id, is_hashed }),
             answer: None,
         })
     })
@@ -230,11 +209,7 @@ async fn with_document(
     }
     // The permit bounds the memory of decoded bodies, so it is held until the scope is dropped.
     let permit = deliver::permit(&intake.api).await?;
-    let parts = [
-        request.path.as_bytes(),
-        request.query.as_bytes(),
-        &request.body,
-    ];
+    let parts = [request.path.as_bytes(), request.query.as_bytes(), &request.body];
     let (id, is_hashed) = request_id(&request, &parts);
     let (request, scope) = deliver::blocking(move || {
         let scope = Scope::of(&request)?;
@@ -272,11 +247,7 @@ async fn with_document(
         let _permit = permit;
         Ok(Handled::Events {
             items: documents.items(&name, &scope, &id)?,
-            original: Box::new(Original {
-                request,
-                id,
-                is_hashed,
-            }),
+            original: Box::new(Original { request, id, is_hashed }),
             answer,
         })
     })
@@ -289,10 +260,7 @@ fn custom(reply: Reply) -> Response {
     let headers = [
         (header::CONTENT_TYPE, reply.content_type),
         (header::X_CONTENT_TYPE_OPTIONS, "nosniff"),
-        (
-            header::CONTENT_SECURITY_POLICY,
-            "sandbox; default-src 'none'",
-        ),
+        (header::CONTENT_SECURITY_POLICY, "sandbox; default-src 'none'"),
     ];
     let headers = headers.map(|(name, value)| (name, HeaderValue::from_static(value)));
     (status, headers, reply.body).into_response()

@@ -60,9 +60,7 @@ pub(super) fn key(record: &Record) -> axum::body::Bytes {
 /// The identifier that decides a signal's customer. Only that one is stored: a signal with a single identifier links
 /// nothing, and does not bring back an address that the customer has replaced since.
 fn customer_key(identity: Option<&Settings>, sent: &[v1::Identifier]) -> Option<v1::Identifier> {
-    let valid = sent
-        .iter()
-        .map(|one| Identifier::new(&one.name, &one.value));
+    let valid = sent.iter().map(|one| Identifier::new(&one.name, &one.value));
     let valid: Vec<Identifier> = valid.collect::<Result<_, _>>().ok()?;
     let route = identity.and_then(|settings| settings.route(&valid).ok().flatten());
     let by_strength = route.map_or(valid, |route| route.identifiers);
@@ -187,9 +185,7 @@ impl Intake {
                 Some(customer) if result.has_arrived() => Some(customer),
                 _ => continue,
             };
-            let arrived_at = first_seen[one.index]
-                .unwrap_or(i64::MAX)
-                .min(self.arrived_at);
+            let arrived_at = first_seen[one.index].unwrap_or(i64::MAX).min(self.arrived_at);
             let time = one.time.map_or(arrived_at, |time| time.min(arrived_at));
             records.extend(one.links.iter().map(|link| HookRecord {
                 key: key(&link.record),
@@ -208,10 +204,7 @@ impl Intake {
     async fn store_links(&self, mut records: Vec<HookRecord>) -> Result<(), Status> {
         while !records.is_empty() {
             let links = take_part(&mut records, HookRecord::encoded_len);
-            let change = HookDataChange {
-                links,
-                ..self.change()
-            };
+            let change = HookDataChange { links, ..self.change() };
             exchange(&self.api, &change).await?;
         }
         Ok(())
@@ -223,10 +216,7 @@ impl Intake {
         events: Vec<(KeptEvent, bool)>,
     ) -> Result<Vec<EventResult>, Status> {
         let (wait, are_repeatable): (Vec<_>, Vec<_>) = events.into_iter().unzip();
-        let change = HookDataChange {
-            wait,
-            ..self.change()
-        };
+        let change = HookDataChange { wait, ..self.change() };
         let routes = exchange(&self.api, &change).await?.routes.into_iter();
         let routed = change.wait.into_iter().zip(routes.map(|route| route.links));
         let routed: Vec<Routed> = routed.collect();

@@ -46,16 +46,8 @@ pub(crate) fn register(registry: &mut Registry<'_>) -> HooksService {
         registry.add_routes(Audience::CrossSite, (path, Rule::Public), routes);
     }
 
-    registry.add_job(Job::restartable(
-        "hook_opt_outs",
-        &service,
-        opt_outs::retry_backlog,
-    ));
-    registry.add_job(Job::restartable(
-        "hook_waiting_events",
-        &service,
-        records::deliver_waiting,
-    ));
+    registry.add_job(Job::restartable("hook_opt_outs", &service, opt_outs::retry_backlog));
+    registry.add_job(Job::restartable("hook_waiting_events", &service, records::deliver_waiting));
     let (deliveries, searched) = (service.deliveries.clone(), service.searched.clone());
     registry.caches.add(move |workspace| {
         deliveries.erase(workspace);

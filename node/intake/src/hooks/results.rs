@@ -137,10 +137,7 @@ impl EventResult {
 
     /// Whether the signal has reached its customer, even if nothing uses it.
     pub(super) fn has_arrived(&self) -> bool {
-        matches!(
-            self.outcome,
-            Outcome::Accepted | Outcome::Unused | Outcome::Duplicate
-        )
+        matches!(self.outcome, Outcome::Accepted | Outcome::Unused | Outcome::Duplicate)
     }
 
     /// Whether one of the signal's identifiers could not be linked.
@@ -192,18 +189,14 @@ impl EventResult {
             // Recent deliveries would otherwise show the erased customer again.
             self.customer.clear();
             self.excerpt.clear();
-            self.notes
-                .retain(|note| Reason::of(note) == Reason::NotRecorded);
+            self.notes.retain(|note| Reason::of(note) == Reason::NotRecorded);
         }
     }
 
     /// Whether the signal left no record because its customer has been erased.
     pub(super) fn is_erased(&self) -> bool {
         self.withheld
-            || self
-                .notes
-                .iter()
-                .any(|note| Reason::of(note) == Reason::NotRecorded)
+            || self.notes.iter().any(|note| Reason::of(note) == Reason::NotRecorded)
             || (self.reply.as_ref()).is_some_and(|reply| reply.body["cause"] == ERASED)
     }
 
@@ -278,10 +271,7 @@ impl Delivered {
 
     /// The status, delay and reason, if the sender must deliver the request again. With 413, it must send less at once.
     pub fn retry(&self) -> Option<(StatusCode, Option<u64>, &str)> {
-        let deferred = self
-            .results
-            .iter()
-            .filter(|r| r.outcome == Outcome::Deferred);
+        let deferred = self.results.iter().filter(|r| r.outcome == Outcome::Deferred);
         let replies = deferred.filter_map(|result| result.reply.as_ref());
         if let Some(worst) = replies.max_by_key(|reply| (reply.retry_after, reply.code)) {
             return Some((worst.code, worst.retry_after, worst.summary()));
@@ -293,9 +283,8 @@ impl Delivered {
     /// The counts by outcome and the first failures.
     pub fn summary(&self) -> Value {
         let counts = self.counts().into_iter();
-        let counts: Map<String, Value> = counts
-            .map(|(outcome, count)| (outcome.name().to_owned(), count.into()))
-            .collect();
+        let counts: Map<String, Value> =
+            counts.map(|(outcome, count)| (outcome.name().to_owned(), count.into())).collect();
         let failed = self.results.iter().enumerate();
         let failed = failed.filter(|(_, result)| result.outcome.is_failure());
         let failures = failed.take(LISTED).map(|(index, result)| {

@@ -36,9 +36,7 @@ pub fn routes(api: HooksService) -> Router {
     for path in ["/v1/import", "/v1/import/"] {
         router = router.route(path, post(receive).options(preflight));
     }
-    router
-        .layer(DefaultBodyLimit::max(BATCH_BYTES))
-        .with_state(api)
+    router.layer(DefaultBodyLimit::max(BATCH_BYTES)).with_state(api)
 }
 
 /// The route from which RudderStack's browser and mobile libraries load their settings.
@@ -84,11 +82,7 @@ async fn preflight(State(api): State<HooksService>, headers: HeaderMap) -> Respo
         (header::ACCESS_CONTROL_ALLOW_HEADERS, REQUEST_HEADERS),
         (header::ACCESS_CONTROL_MAX_AGE, "600"),
     ];
-    with_cors(
-        &api,
-        &headers,
-        (StatusCode::NO_CONTENT, allowed).into_response(),
-    )
+    with_cors(&api, &headers, (StatusCode::NO_CONTENT, allowed).into_response())
 }
 
 fn failure(status: StatusCode, retry_after: Option<u64>, message: &str) -> Response {
@@ -108,12 +102,7 @@ fn refused(refusal: &Refusal) -> Response {
 }
 
 fn find(api: &HooksService, key: &str) -> Result<Intake, Refusal> {
-    let found = api
-        .catalog
-        .state()
-        .hooks
-        .find(key, clock::wall().0)
-        .cloned();
+    let found = api.catalog.state().hooks.find(key, clock::wall().0).cloned();
     let found = found.map(|hook| (definition(&hook), hook));
     match found.filter(|(settings, _)| settings.write_key.is_some()) {
         Some((settings, hook)) => {
@@ -150,11 +139,7 @@ fn check_origin(intake: &Intake, headers: &HeaderMap) -> Result<(), Refusal> {
     } else {
         return Ok(());
     };
-    Err(Refusal::new(
-        StatusCode::FORBIDDEN,
-        Outcome::Unauthorized,
-        why,
-    ))
+    Err(Refusal::new(StatusCode::FORBIDDEN, Outcome::Unauthorized, why))
 }
 
 /// Returns the settings that a library loads before it sends anything.

@@ -148,9 +148,7 @@ fn public_form(hook: &v1::Hook, form: &v1::PublicForm) -> Result<(), Status> {
     let application = hook.r#type.split('.').next().unwrap_or_default();
     ensure(
         check_unaddressed(sample, super::preview::check_signal).is_ok()
-            && !["email", "audience"]
-                .iter()
-                .any(|own| own.eq_ignore_ascii_case(application)),
+            && !["email", "audience"].iter().any(|own| own.eq_ignore_ascii_case(application)),
         "hook.type",
         "expected a signal type such as newsletter.requested; Sojourn's own types, such as email.subscribed, are not allowed",
     )?;
@@ -159,9 +157,7 @@ fn public_form(hook: &v1::Hook, form: &v1::PublicForm) -> Result<(), Status> {
         "hook.form.fields",
         "expected up to 32 names made of letters, digits, _, . and -",
     )?;
-    let is_web = ["https://", "http://"]
-        .iter()
-        .any(|scheme| form.redirect.starts_with(scheme));
+    let is_web = ["https://", "http://"].iter().any(|scheme| form.redirect.starts_with(scheme));
     ensure(
         is_web && form.redirect.len() <= REDIRECT_BYTES && url::Url::parse(&form.redirect).is_ok(),
         "hook.form.redirect",
@@ -314,10 +310,7 @@ pub(super) fn is_verified(hook: &v1::Hook) -> bool {
 /// A warning if the hook accepts JSON Web Tokens for any audience.
 pub(super) async fn audience_warning(hook: &v1::Hook) -> Option<String> {
     // Most documents need not be parsed.
-    let document = hook
-        .document
-        .contains("jwt")
-        .then(|| hook.document.clone())?;
+    let document = hook.document.contains("jwt").then(|| hook.document.clone())?;
     let parsed = tokio::task::spawn_blocking(move || Definition::parse(&document)).await;
     let verify = parsed.ok()?.ok()?.verify?;
     let has_audience = verify.claims.iter().any(|(name, _)| name == "aud");

@@ -69,10 +69,7 @@ pub(super) fn check(
         let given = request.header(&check.header.to_ascii_lowercase());
         return match is_hmac(&secret.unwrap_or_default(), &request.body, given) {
             true => Ok(()),
-            false => Err(format!(
-                "the signature in {} is missing or wrong",
-                check.header
-            )),
+            false => Err(format!("the signature in {} is missing or wrong", check.header)),
         };
     }
     let Ok(at) = standard_header(request, "timestamp").parse::<i64>() else {
@@ -80,9 +77,7 @@ pub(super) fn check(
     };
     let off = (clock::wall().0 / 1_000_000).saturating_sub(at);
     if off.unsigned_abs() > TOLERANCE {
-        return Err(format!(
-            "webhook-timestamp is off by {off} s: expected at most {TOLERANCE}"
-        ));
+        return Err(format!("webhook-timestamp is off by {off} s: expected at most {TOLERANCE}"));
     }
     let secret = secret.as_deref().unwrap_or(generated);
     let [id, given] = ["id", "signature"].map(|name| standard_header(request, name));
@@ -112,14 +107,7 @@ pub(super) async fn proof(
     let fetcher = fetch::Fetcher { api, workspace };
     let token = proof.given.first().map_or("", String::as_str);
     if let Some(url) = &verify.jwks {
-        jwt::verify(
-            fetcher,
-            token,
-            jwt::Keys::Published(url),
-            &verify.claims,
-            now,
-        )
-        .await?;
+        jwt::verify(fetcher, token, jwt::Keys::Published(url), &verify.claims, now).await?;
         return Ok(Verified::Events);
     }
     if verify.by == Algorithm::Sns {
@@ -164,14 +152,7 @@ pub(super) async fn proof(
     };
     let is_valid = match verify.by {
         Algorithm::Jwt => {
-            jwt::verify(
-                fetcher,
-                token,
-                jwt::Keys::Shared(&secrets),
-                &verify.claims,
-                now,
-            )
-            .await?;
+            jwt::verify(fetcher, token, jwt::Keys::Shared(&secrets), &verify.claims, now).await?;
             true
         }
         // It needs no secret, and was checked above.
@@ -191,10 +172,7 @@ pub(super) async fn proof(
         }
         Algorithm::Ecdsa => is_signed_by(
             Kind::P256,
-            &[
-                &signature::ECDSA_P256_SHA256_ASN1,
-                &signature::ECDSA_P256_SHA256_FIXED,
-            ],
+            &[&signature::ECDSA_P256_SHA256_ASN1, &signature::ECDSA_P256_SHA256_FIXED],
         )?,
         Algorithm::RsaSha256 => is_signed_by(Kind::Rsa, &[&signature::RSA_PKCS1_2048_8192_SHA256])?,
         Algorithm::RsaSha512 => is_signed_by(Kind::Rsa, &[&signature::RSA_PKCS1_2048_8192_SHA512])?,
@@ -228,18 +206,13 @@ pub(super) fn basic_credentials(header: &str) -> Option<Vec<u8>> {
 
 /// Decodes base64 in either alphabet, with or without padding.
 fn base64(text: &str) -> Option<Vec<u8>> {
-    let standard = text
-        .trim_end_matches('=')
-        .replace('-', "+")
-        .replace('_', "/");
+    let standard = text.trim_end_matches('=').replace('-', "+").replace('_', "/");
     BASE64_STANDARD_NO_PAD.decode(standard).ok()
 }
 
 /// The bytes that a signature can stand for, as hexadecimal or base64.
 fn decodings(given: &str) -> impl Iterator<Item = Vec<u8>> + use<> {
-    let unprefixed = ["sha256=", "sha512=", "sha1="]
-        .iter()
-        .find_map(|p| given.strip_prefix(p));
+    let unprefixed = ["sha256=", "sha512=", "sha1="].iter().find_map(|p| given.strip_prefix(p));
     let given = unprefixed.unwrap_or(given);
     hex::decode(given).ok().into_iter().chain(base64(given))
 }

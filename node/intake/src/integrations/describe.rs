@@ -25,11 +25,7 @@ pub(super) fn built_in() -> Result<Vec<v1::Preset>, String> {
 
 /// Checks all of a preset's files and describes it, except for its name and origin.
 pub(super) fn preset(preset: &Preset) -> Result<v1::Preset, String> {
-    let Preset {
-        files,
-        manifest,
-        signals,
-    } = preset;
+    let Preset { files, manifest, signals } = preset;
     let values = preset.example_values()?;
     let mut described = v1::Preset {
         title: manifest.title.clone(),
@@ -42,17 +38,14 @@ pub(super) fn preset(preset: &Preset) -> Result<v1::Preset, String> {
     };
     let mut credentials = Vec::new();
     if described.outgoing {
-        let parsed = values
-            .fill(&files.endpoint)
-            .and_then(|text| endpoint::Definition::parse(&text));
+        let parsed =
+            values.fill(&files.endpoint).and_then(|text| endpoint::Definition::parse(&text));
         let definition = parsed.map_err(|why| format!("endpoint.yaml: {why}"))?;
         described.operations = operations("", &definition);
         credentials = definition.credentials();
     }
     if described.incoming {
-        let parsed = values
-            .fill(&files.hook)
-            .and_then(|text| hook::Definition::parse(&text));
+        let parsed = values.fill(&files.hook).and_then(|text| hook::Definition::parse(&text));
         let definition = parsed.map_err(|why| format!("hook.yaml: {why}"))?;
         credentials.extend(definition.needs_secret().then_some(WEBHOOK_SECRET));
     }

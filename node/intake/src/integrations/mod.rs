@@ -68,11 +68,7 @@ async fn blocking<T: Send + 'static>(
 
 impl IntegrationsService {
     fn saved(&self, space: &str, name: &str) -> Option<Arc<CatalogDraft>> {
-        self.api
-            .catalog
-            .texts(TextKind::Integration)
-            .get(space, name)
-            .cloned()
+        self.api.catalog.texts(TextKind::Integration).get(space, name).cloned()
     }
 
     fn endpoint(&self, space: &str, name: &str) -> Option<v1::Endpoint> {
@@ -82,9 +78,7 @@ impl IntegrationsService {
 
     fn hook(&self, space: &str, name: &str) -> Option<v1::Hook> {
         let hooks = self.api.catalog.hooks();
-        hooks
-            .get(space, name)
-            .map(|hook| crate::hooks::definition(hook))
+        hooks.get(space, name).map(|hook| crate::hooks::definition(hook))
     }
 
     async fn overrides(
@@ -100,8 +94,7 @@ impl IntegrationsService {
     /// The table requires only the permission for endpoints.
     fn may_change_hooks(&self, call: &CallContext, space: &str) -> Result<(), Status> {
         let access = self.api.catalog.access();
-        call.caller
-            .require(&access, Permission::SignalsDefine, space)
+        call.caller.require(&access, Permission::SignalsDefine, space)
     }
 
     /// Saves an integration's record, or deletes it.
@@ -122,10 +115,7 @@ impl IntegrationsService {
             let text = record.map(serde_json::to_string).transpose();
             let save = text
                 .map_err(|error| error.to_string())?
-                .map(|text| CatalogDraft {
-                    text,
-                    ..Default::default()
-                });
+                .map(|text| CatalogDraft { text, ..Default::default() });
             Ok(Some(DraftChange {
                 workspace: space.to_owned(),
                 journey: name.to_owned(),
@@ -133,10 +123,7 @@ impl IntegrationsService {
                 save,
             }))
         };
-        let changed = self
-            .api
-            .catalog
-            .change_texts(TextKind::Integration, by, call.left(), change);
+        let changed = self.api.catalog.change_texts(TextKind::Integration, by, call.left(), change);
         changed.await.map(drop).map_err(errors::not_changed)
     }
 
@@ -157,9 +144,7 @@ impl IntegrationsService {
                 name: name.to_owned(),
                 actor: by.to_owned(),
             };
-            JourneysService::from(self.api.clone())
-                .delete_endpoint(call, &request)
-                .await?;
+            JourneysService::from(self.api.clone()).delete_endpoint(call, &request).await?;
         }
         if hook {
             let request = v1::DeleteHookRequest {
@@ -206,11 +191,7 @@ impl IntegrationsService {
         });
         Ok(v1::Integration {
             name: name.clone(),
-            preset: Some(v1::Preset {
-                name: record.preset,
-                custom: record.custom,
-                ..preset
-            }),
+            preset: Some(v1::Preset { name: record.preset, custom: record.custom, ..preset }),
             settings: record.settings,
             url: endpoint.url,
             custom_url: !record.url.is_empty(),
@@ -263,8 +244,7 @@ impl IntegrationsService {
         let Some(record) = self.saved(key.0, key.1).map(|saved| Record::of(&saved)) else {
             return Ok(v1::DeleteIntegrationResponse { deleted: false });
         };
-        self.delete_parts(call, key, by, (record.incoming, record.outgoing))
-            .await?;
+        self.delete_parts(call, key, by, (record.incoming, record.outgoing)).await?;
         self.store(call, key, by, None).await?;
         Ok(v1::DeleteIntegrationResponse { deleted: true })
     }

@@ -40,19 +40,10 @@ pub(super) fn find(
                 endpoint.rate = 0.0;
             }
         }
-        v1::Endpoint {
-            name: String::new(),
-            put_at: 0,
-            disabled: None,
-            ..endpoint
-        }
+        v1::Endpoint { name: String::new(), put_at: 0, disabled: None, ..endpoint }
     });
     v1::IntegrationOverrides {
-        hook: hook.map(|hook| v1::Hook {
-            name: String::new(),
-            rate: 0.0,
-            ..hook
-        }),
+        hook: hook.map(|hook| v1::Hook { name: String::new(), rate: 0.0, ..hook }),
         endpoint: endpoint.filter(|endpoint| *endpoint != v1::Endpoint::default()),
     }
 }
@@ -62,14 +53,8 @@ pub(super) fn warning(name: &str, kept: &v1::IntegrationOverrides) -> Option<Str
     let endpoint = kept.endpoint.as_ref();
     let parts = [
         (kept.hook.is_some(), "the hook"),
-        (
-            endpoint.is_some_and(|e| !e.url.is_empty()),
-            "the endpoint's URL",
-        ),
-        (
-            endpoint.is_some_and(|e| !e.definition.is_empty()),
-            "the endpoint's definition",
-        ),
+        (endpoint.is_some_and(|e| !e.url.is_empty()), "the endpoint's URL"),
+        (endpoint.is_some_and(|e| !e.definition.is_empty()), "the endpoint's definition"),
     ];
     let edited: Vec<_> = parts.iter().filter(|p| p.0).map(|p| p.1).collect();
     (!edited.is_empty()).then(|| {

@@ -20,11 +20,7 @@ use tonic::{Code, Status};
 fn updated(before: Option<&Record>, request: &v1::PutIntegrationRequest) -> Result<Record, Status> {
     let mut record = before.cloned().unwrap_or_default();
     let names = [&request.preset, &record.preset, &request.name];
-    let preset = names
-        .into_iter()
-        .find(|name| !name.is_empty())
-        .cloned()
-        .unwrap_or_default();
+    let preset = names.into_iter().find(|name| !name.is_empty()).cloned().unwrap_or_default();
     if Identifier::new(&preset, "x").is_err() {
         return Err(errors::invalid_field(
             "preset",
@@ -45,10 +41,7 @@ fn updated(before: Option<&Record>, request: &v1::PutIntegrationRequest) -> Resu
         let found = Files::built_in().find(|(name, _)| *name == preset);
         record.files = found.map(|(_, files)| files).ok_or_else(|| {
             let names: Vec<&str> = Files::built_in().map(|(name, _)| name).collect();
-            let why = format!(
-                "there is no preset {preset}; the presets are {}",
-                names.join(", ")
-            );
+            let why = format!("there is no preset {preset}; the presets are {}", names.join(", "));
             errors::invalid_field("preset", why)
         })?;
     }
@@ -86,11 +79,7 @@ fn check_credentials(
     is_stored: impl Fn(&str) -> bool,
 ) -> Result<(), Status> {
     let is_wanted = |c: &&v1::PresetCredential| {
-        if c.incoming {
-            record.incoming
-        } else {
-            record.outgoing
-        }
+        if c.incoming { record.incoming } else { record.outgoing }
     };
     let needed: Vec<_> = preset.credentials.iter().filter(is_wanted).collect();
     let names: Vec<&str> = needed.iter().map(|c| c.name.as_str()).collect();
@@ -102,17 +91,10 @@ fn check_credentials(
         } else if one.env.is_empty() == one.file.is_empty()
             || given.iter().filter(|c| c.name == name).count() > 1
         {
-            problems.push(format!(
-                "`{name}` needs exactly one file or environment variable"
-            ));
+            problems.push(format!("`{name}` needs exactly one file or environment variable"));
         }
     }
-    for v1::PresetCredential {
-        name,
-        description,
-        incoming,
-    } in needed
-    {
+    for v1::PresetCredential { name, description, incoming } in needed {
         if given.iter().any(|one| one.name == *name) || is_stored(name) {
             continue;
         }
@@ -228,14 +210,8 @@ impl IntegrationsService {
         let before = before.unwrap_or_default();
         let (hook, endpoint) = (self.hook(space, name), self.endpoint(space, name));
         for (what, is_taken) in [
-            (
-                "a hook",
-                record.incoming && !before.incoming && hook.is_some(),
-            ),
-            (
-                "an endpoint",
-                record.outgoing && !before.outgoing && endpoint.is_some(),
-            ),
+            ("a hook", record.incoming && !before.incoming && hook.is_some()),
+            ("an endpoint", record.outgoing && !before.outgoing && endpoint.is_some()),
         ] {
             if is_taken {
                 let why = format!(
@@ -263,27 +239,19 @@ impl IntegrationsService {
             let preset = Preset::parse(files)?;
             describe::preset(&preset).map(|described| (preset, described))
         });
-        let (preset, described) = parsed
-            .await?
-            .map_err(|why| errors::invalid_field("files", why))?;
+        let (preset, described) =
+            parsed.await?.map_err(|why| errors::invalid_field("files", why))?;
         // A newer preset may have dropped a stored setting.
         let is_declared = |name: &String| described.settings.iter().any(|s| s.name == *name);
-        record
-            .settings
-            .retain(|name, _| is_declared(name) || request.settings.contains_key(name));
-        let values = preset
-            .values(&record.settings, &record.url)
-            .map_err(invalid_setting)?;
+        record.settings.retain(|name, _| is_declared(name) || request.settings.contains_key(name));
+        let values = preset.values(&record.settings, &record.url).map_err(invalid_setting)?;
         // An edited part may need other credentials than the preset, and is checked when it is saved.
         let has_own_definition = edited.endpoint.iter().any(|e| !e.definition.is_empty());
         let is_stored = |name: &str| match name {
             WEBHOOK_SECRET if edited.hook.is_some() => true,
             WEBHOOK_SECRET => hook.as_ref().is_some_and(|hook| hook.check.is_some()),
             _ if has_own_definition => true,
-            _ => endpoint
-                .iter()
-                .flat_map(|e| &e.credentials)
-                .any(|c| c.name == name),
+            _ => endpoint.iter().flat_map(|e| &e.credentials).any(|c| c.name == name),
         };
         check_credentials(&described, &record, &request.credentials, is_stored)?;
 
@@ -298,32 +266,21 @@ impl IntegrationsService {
             prepare(&self.api, call, space, put_endpoint.endpoint.clone()).await?;
         }
         let hooks = &self.hooks;
-        let mut put_hook = v1::PutHookRequest {
-            workspace: space.to_owned(),
-            actor: by.to_owned(),
-            hook: None,
-        };
+        let mut put_hook =
+            v1::PutHookRequest { workspace: space.to_owned(), actor: by.to_owned(), hook: None };
         if record.incoming {
             self.may_change_hooks(call, space)?;
             let needs_secret = described.credentials.iter().any(|c| c.incoming);
             let is_built_in = !record.custom && edited.hook.is_none();
             let earlier = (hook, edited.hook);
-            put_hook.hook = Some(new_hook(
-                request,
-                (&preset, &values),
-                needs_secret,
-                earlier,
-            )?);
+            put_hook.hook = Some(new_hook(request, (&preset, &values), needs_secret, earlier)?);
             hooks.check(call, &put_hook).await?;
             if !is_built_in {
                 hooks.authorize_merges(call, &put_hook).await?;
             }
         }
 
-        let dropped = (
-            before.incoming && !record.incoming,
-            before.outgoing && !record.outgoing,
-        );
+        let dropped = (before.incoming && !record.incoming, before.outgoing && !record.outgoing);
         self.delete_parts(call, (space, name), by, dropped).await?;
         let is_new = before.preset.is_empty();
         if (before.incoming, before.outgoing) != (record.incoming, record.outgoing) {
@@ -352,15 +309,12 @@ impl IntegrationsService {
         }
         let saved = self.saved(space, name).unwrap_or_default();
         let integration = self.describe(&saved).await?;
-        let secret = integration
-            .credentials
-            .iter()
-            .find(|c| c.name == WEBHOOK_SECRET);
+        let secret = integration.credentials.iter().find(|c| c.name == WEBHOOK_SECRET);
         let secrets = self.api.catalog.secrets(space);
         if let Some(why) = secret.and_then(|secret| secrets.credential(secret).err()) {
-            response.warnings.push(format!(
-                "{why}; webhooks will be refused until every node can read it"
-            ));
+            response
+                .warnings
+                .push(format!("{why}; webhooks will be refused until every node can read it"));
         }
         let state = self.api.catalog.state();
         let stored = integration

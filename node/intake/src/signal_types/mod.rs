@@ -43,10 +43,7 @@ impl SignalTypesService {
             .filter(|kind| !sojourn_journey::notice::is_internal(kind))
         {
             if let Err(index) = types.binary_search_by(|seen| seen.r#type.cmp(kind)) {
-                let awaited = v1::SignalType {
-                    r#type: kind.clone(),
-                    ..v1::SignalType::default()
-                };
+                let awaited = v1::SignalType { r#type: kind.clone(), ..v1::SignalType::default() };
                 types.insert(index, awaited);
             }
         }

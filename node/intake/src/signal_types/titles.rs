@@ -36,9 +36,7 @@ fn validate(titles: &[v1::TypeTitle]) -> Result<(), Status> {
 fn changes(titles: &Titles, space: &str, request: &v1::PutTitlesRequest) -> Vec<CatalogTitle> {
     let new = request.titles.iter().filter(|one| {
         let now = titles.get(space, &one.r#type);
-        now != Some(&one.title)
-            .filter(|title| !title.is_empty())
-            .map(String::as_str)
+        now != Some(&one.title).filter(|title| !title.is_empty()).map(String::as_str)
             && !(request.only_new && now.is_some())
     });
     let new = new.map(|one| CatalogTitle {
@@ -59,23 +57,21 @@ pub(crate) async fn put(
     let space = workspace(&request.workspace)?;
     validate(&request.titles)?;
     let mut changed = 0;
-    let applied = api
-        .catalog
-        .change_unviewed(actor(&request.actor)?, call.left(), |state| {
-            let titles = &state.titles;
-            let new = changes(titles, space, request);
-            changed = u32::try_from(new.len()).unwrap_or(u32::MAX);
-            let types = titles.of(space).map(|(kind, _)| kind);
-            let types: BTreeSet<&str> = types.chain(new.iter().map(|one| &*one.r#type)).collect();
-            if types.len() > limits::TITLES {
-                return Err(format!(
-                    "workspace {space} would have titles for {} types; the limit is {}",
-                    types.len(),
-                    limits::TITLES
-                ));
-            }
-            Ok((!new.is_empty()).then_some(Change::Titles(TitlesChange { titles: new })))
-        });
+    let applied = api.catalog.change_unviewed(actor(&request.actor)?, call.left(), |state| {
+        let titles = &state.titles;
+        let new = changes(titles, space, request);
+        changed = u32::try_from(new.len()).unwrap_or(u32::MAX);
+        let types = titles.of(space).map(|(kind, _)| kind);
+        let types: BTreeSet<&str> = types.chain(new.iter().map(|one| &*one.r#type)).collect();
+        if types.len() > limits::TITLES {
+            return Err(format!(
+                "workspace {space} would have titles for {} types; the limit is {}",
+                types.len(),
+                limits::TITLES
+            ));
+        }
+        Ok((!new.is_empty()).then_some(Change::Titles(TitlesChange { titles: new })))
+    });
     applied.await.map_err(errors::not_changed)?;
     Ok(v1::PutTitlesResponse { changed })
 }
@@ -85,8 +81,5 @@ pub(super) async fn list(
     _: CallContext,
     request: v1::ListTitlesRequest,
 ) -> Result<v1::ListTitlesResponse, Status> {
-    Ok(signal_types::titles::list(
-        api,
-        workspace(&request.workspace)?,
-    ))
+    Ok(signal_types::titles::list(api, workspace(&request.workspace)?))
 }

@@ -82,10 +82,7 @@ impl Answered {
                 }
             });
         }
-        let batch = v1::SendBatchRequest {
-            workspace: space.to_owned(),
-            signals: valid,
-        };
+        let batch = v1::SendBatchRequest { workspace: space.to_owned(), signals: valid };
         let sent = send_batch(api, CallContext::internal(), batch).await;
         let sent = sent.map_err(|status| refused(StatusCode::PAYLOAD_TOO_LARGE, status.message()));
         let mut sent = sent?.results.into_iter();
@@ -108,10 +105,7 @@ impl Answered {
     /// nothing needs to be sent again and at least one signal was accepted (or the batch was empty).
     pub fn all(self) -> Response {
         let none_accepted = self.0.iter().all(|item| item.code != StatusCode::OK);
-        let failures = self
-            .0
-            .iter()
-            .filter(|item| none_accepted || item.retry_after.is_some());
+        let failures = self.0.iter().filter(|item| none_accepted || item.retry_after.is_some());
         let worst = failures.max_by_key(|item| (item.retry_after.is_some(), item.code.as_u16()));
         let (code, retry_after) = worst.map_or((StatusCode::OK, None), |i| (i.code, i.retry_after));
         let results: Vec<Value> = self.0.into_iter().map(|item| item.body).collect();
@@ -154,9 +148,5 @@ pub fn item(result: v1::ItemResult) -> Item {
         Code::DeadlineExceeded => (StatusCode::GATEWAY_TIMEOUT, soon),
         _ => (StatusCode::INTERNAL_SERVER_ERROR, None),
     };
-    Item {
-        code,
-        retry_after,
-        body: json!({ "error": error.message, "cause": error.cause }),
-    }
+    Item { code, retry_after, body: json!({ "error": error.message, "cause": error.cause }) }
 }

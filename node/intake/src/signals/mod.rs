@@ -86,9 +86,7 @@ impl SignalsService {
         };
         count(&self.api.metrics, &call, &reply);
         match reply {
-            Reply::Receipt(receipt) => Ok(v1::SendResponse {
-                receipt: Some(receipt),
-            }),
+            Reply::Receipt(receipt) => Ok(v1::SendResponse { receipt: Some(receipt) }),
             // A status can name the owner in its details, whereas a batch item has only its message.
             Reply::NotOwner => Err(self.api.owners.not_owner(shard)),
             Reply::Error(error) if error.cause == errors::NOT_OWNER => {
@@ -120,10 +118,7 @@ impl SignalsService {
         mut incoming: Streaming<v1::StreamRequest>,
     ) -> Result<AckStream, Status> {
         let operation = R::PATH;
-        let own_workspace = opened
-            .caller
-            .own_workspace(&self.api.catalog.access())
-            .to_owned();
+        let own_workspace = opened.caller.own_workspace(&self.api.catalog.access()).to_owned();
         let (answers_tx, mut replies) = mpsc::unbounded_channel();
         let (acks_tx, acks) = mpsc::channel::<Result<Encoded<v1::StreamResponse>, Status>>(16);
         let api = self.api.clone();

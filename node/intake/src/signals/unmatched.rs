@@ -84,11 +84,8 @@ pub async fn list(
     call: &CallContext,
 ) -> Result<v1::ListUnmatchedResponse, Status> {
     let page = sojourn_node_journeys::executions::list::page_of(request.page_size)?;
-    let bare = v1::ListUnmatchedRequest {
-        page_size: 0,
-        page_token: String::new(),
-        ..request.clone()
-    };
+    let bare =
+        v1::ListUnmatchedRequest { page_size: 0, page_token: String::new(), ..request.clone() };
     let hash = xxhash_rust::xxh3::xxh3_64(&bare.encode_to_vec());
     let token = page_token::read_if(&request.page_token, |t: &Token| t.filter.0 == hash)?;
     let filter = &Arc::new(Filter {
@@ -105,9 +102,7 @@ pub async fn list(
             // The forwarding node requests the remaining shards separately.
             return Ok(answer);
         }
-        answer
-            .no_match
-            .extend(samples_of_others(api, &bare, call).await);
+        answer.no_match.extend(samples_of_others(api, &bare, call).await);
         answer.no_match.sort_by_key(|n| std::cmp::Reverse(n.at));
         answer.no_match.truncate(limits::PAGE);
     }
@@ -151,14 +146,7 @@ pub async fn list(
         let of_shard = &call.of_shard(number);
         let part = api
             .owners
-            .read(
-                of_shard,
-                number,
-                &part,
-                None,
-                here,
-                rpc::signals::ListUnmatched,
-            )
+            .read(of_shard, number, &part, None, here, rpc::signals::ListUnmatched)
             .await?;
         answer.signals.extend(part.signals);
         if !part.next_page_token.is_empty() {
@@ -178,17 +166,9 @@ async fn samples_of_others(
     let cluster = api.topology.cluster();
     let others = cluster.present().filter(|n| n.id != api.topology.me);
     let asked = others.map(|node| async move {
-        let asked = api
-            .owners
-            .forward(node.id, call, bare, rpc::signals::ListUnmatched);
+        let asked = api.owners.forward(node.id, call, bare, rpc::signals::ListUnmatched);
         let within = SAMPLE_WITHIN.min(call.left() / 4);
-        Some(
-            tokio::time::timeout(within, asked)
-                .await
-                .ok()?
-                .ok()?
-                .no_match,
-        )
+        Some(tokio::time::timeout(within, asked).await.ok()?.ok()?.no_match)
     });
     let samples = futures::future::join_all(asked).await;
     samples.into_iter().flatten().flatten().collect()
@@ -208,10 +188,8 @@ fn sample(api: &ApiContext, filter: &Filter) -> Vec<v1::NoMatchSample> {
         .collect();
     newest.sort_by_key(|n| std::cmp::Reverse(n.at));
     newest.truncate(limits::PAGE);
-    let shown = newest.into_iter().map(|n| v1::NoMatchSample {
-        at: n.at.0,
-        signal: Some(n.signal),
-    });
+    let shown =
+        newest.into_iter().map(|n| v1::NoMatchSample { at: n.at.0, signal: Some(n.signal) });
     shown.collect()
 }
 
@@ -249,19 +227,12 @@ fn scan(
     let mut more = true;
     // Read the buffer first, so that entries that a concurrent checkpoint moves are found in the store.
     while more {
-        let waiting = shard
-            .context
-            .state
-            .lock()
-            .waiting
-            .unmatched_before(from, AT_ONCE);
+        let waiting = shard.context.state.lock().waiting.unmatched_before(from, AT_ONCE);
         let all = waiting.len() < AT_ONCE;
         for note in waiting {
             let place = (note.index, note.sub);
-            let signal = stored::UnmatchedSignal::decode(note.bytes).map_err(|e| Unreadable {
-                what: "an unmatched signal",
-                why: e.to_string(),
-            })?;
+            let signal = stored::UnmatchedSignal::decode(note.bytes)
+                .map_err(|e| Unreadable { what: "an unmatched signal", why: e.to_string() })?;
             // A decision's executions share one position, so take all of them or none.
             if more {
                 more = take(signal);
@@ -329,13 +300,7 @@ fn show(
     let hash = customer_hash(&from.workspace, &key);
     let origin = origin_from(from.origin.clone())?;
     let (began, run) = Origin::or(origin.as_deref(), &key, from.run);
-    let id = ExecutionId::new(
-        &from.workspace,
-        began,
-        &from.journey,
-        from.instance.as_deref(),
-        run,
-    );
+    let id = ExecutionId::new(&from.workspace, began, &from.journey, from.instance.as_deref(), run);
     let decisions = read::decisions_at(shard, hash, from.index)?;
     let decision = decisions.into_iter().find(|d| match &d.cause {
         stored::cause::Cause::Signal(signal) => {
@@ -361,10 +326,7 @@ fn show(
         stage: from.stage,
         at: from.at,
         occurred: from.occurred,
-        position: Some(v1::Position {
-            shard: shard.number.into(),
-            index: from.index,
-        }),
+        position: Some(v1::Position { shard: shard.number.into(), index: from.index }),
         r#type: from.r#type,
         customer: Some(customer),
         signal_id: from.signal_id,
@@ -378,12 +340,7 @@ mod tests {
 
     #[test]
     fn page_tokens_keep_their_released_text() {
-        let token = Token {
-            filter: Hex(0x2d06800538d394c2),
-            shard: 0,
-            index: 10,
-            sub: 0,
-        };
+        let token = Token { filter: Hex(0x2d06800538d394c2), shard: 0, index: 10, sub: 0 };
         page_token::assert_text(token, "2d06800538d394c2.0.10.0");
     }
 }

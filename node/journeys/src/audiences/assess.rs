@@ -57,11 +57,7 @@ pub(super) struct Candidate {
 }
 
 pub(super) fn result(status: v1::EnrolmentStatus, reason: impl Into<String>) -> v1::Enrolment {
-    v1::Enrolment {
-        status: status.into(),
-        reason: reason.into(),
-        ..v1::Enrolment::default()
-    }
+    v1::Enrolment { status: status.into(), reason: reason.into(), ..v1::Enrolment::default() }
 }
 
 impl Campaign {
@@ -129,10 +125,7 @@ impl Campaign {
             let customer = caught_up(&shard.context, Catalog::audiences(space), *hash, state, now)?;
             with_activity(&shard.context, *hash, state, Arc::new(customer))
         };
-        let record = record
-            .map(current)
-            .transpose()
-            .map_err(|e| unreadable(&e))?;
+        let record = record.map(current).transpose().map_err(|e| unreadable(&e))?;
         let plan = plan::plan(space, record.as_ref(), key, &candidate.signal, now);
         if let Some(obstacle) = self.obstacle(&plan) {
             return Ok(obstacle);
@@ -146,21 +139,14 @@ impl Campaign {
         }
         let events = |journey: &str| first_events(space, &plan, journey, &candidate.signal, now);
         // Fixing the file after an incident would not help, because nobody is enrolled twice.
-        let incident = events(&self.journey)
-            .into_iter()
-            .find_map(|event| match event.what {
-                EventKind::Incident { message, .. } => Some(message),
-                _ => None,
-            });
+        let incident = events(&self.journey).into_iter().find_map(|event| match event.what {
+            EventKind::Incident { message, .. } => Some(message),
+            _ => None,
+        });
         if let Some(incident) = incident {
-            return Ok(result(
-                Rejected,
-                format!("the journey would fail: {incident}"),
-            ));
+            return Ok(result(Rejected, format!("the journey would fail: {incident}")));
         }
-        let before = record
-            .map(|record| record.audiences.clone())
-            .unwrap_or_default();
+        let before = record.map(|record| record.audiences.clone()).unwrap_or_default();
         let affected = super::knock_on::affected(space, &self.kind, &before, &plan);
         let others = affected.iter().map(|journey| journey.name.clone());
         let scheduled = Catalog::audiences(space).scheduled_since(space, &before, &plan.customer);
@@ -178,17 +164,11 @@ impl Campaign {
         let mut messages = Vec::new();
         for journey in &affected {
             let started = Execution::replay(&events(&journey.name));
-            messages.extend(
-                forecast
-                    .messages(journey, started.as_ref())
-                    .map_err(|e| unreadable(&e))?,
-            );
+            messages
+                .extend(forecast.messages(journey, started.as_ref()).map_err(|e| unreadable(&e))?);
         }
         let contacted = messages.iter().any(Result::is_ok);
-        let refusal = messages
-            .into_iter()
-            .find_map(Result::err)
-            .filter(|_| !contacted);
+        let refusal = messages.into_iter().find_map(Result::err).filter(|_| !contacted);
         let reason = refusal.map(|why| why.reason);
         Ok(v1::Enrolment {
             contacted,
@@ -206,14 +186,12 @@ impl Campaign {
                 PlanPart::Existing { journey, .. } if *journey == self.journey => {
                     return Some(result(AlreadyEnrolled, IN_PROGRESS));
                 }
-                PlanPart::Enter {
-                    journey, instance, ..
-                } if *journey == self.journey => entry = Some(instance),
-                PlanPart::Refused {
-                    journey,
-                    instance,
-                    reason,
-                } if *journey == self.journey => refusal = Some((instance, reason)),
+                PlanPart::Enter { journey, instance, .. } if *journey == self.journey => {
+                    entry = Some(instance)
+                }
+                PlanPart::Refused { journey, instance, reason } if *journey == self.journey => {
+                    refusal = Some((instance, reason))
+                }
                 _ => {}
             }
         }
@@ -237,28 +215,11 @@ fn first_events(
     now: Time,
 ) -> Vec<Event> {
     let events = plan.parts.iter().find_map(|part| match part {
-        PlanPart::Enter {
-            journey,
-            version,
-            instance,
-            run,
-            stage,
-            ..
-        } if journey == name => {
-            let start = Start {
-                version: *version,
-                instance: instance.clone(),
-                run: *run,
-                stage: *stage,
-            };
+        PlanPart::Enter { journey, version, instance, run, stage, .. } if journey == name => {
+            let start =
+                Start { version: *version, instance: instance.clone(), run: *run, stage: *stage };
             let (compiled, moment) = (space.version(name, *version)?, Moment::of(signal, now));
-            Some(enter::start(
-                &compiled,
-                start,
-                &plan.customer,
-                signal,
-                moment,
-            ))
+            Some(enter::start(&compiled, start, &plan.customer, signal, moment))
         }
         _ => None,
     });

@@ -13,23 +13,16 @@ const PHONE_WORDS: [&str; 5] = ["phone", "mobile", "sms", "whatsapp", "twilio"];
 /// The channels of a journey, and of the others that react to its entry signals.
 pub(super) fn of(api: &ApiContext, space: &str, journey: &Compiled) -> AudienceChannels {
     let view = api.catalog.newest();
-    let all = view
-        .workspace(space)
-        .into_iter()
-        .flat_map(|workspace| workspace.journeys.values());
-    let live = all
-        .filter(|other| !other.deleted)
-        .filter_map(|other| other.live()?.compiled.clone().ok());
+    let all = view.workspace(space).into_iter().flat_map(|workspace| workspace.journeys.values());
+    let live =
+        all.filter(|other| !other.deleted).filter_map(|other| other.live()?.compiled.clone().ok());
     let affected = Vec::from_iter(live.filter(|other| {
         let mut kinds = journey.entry.iter().flat_map(|rule| &rule.on);
         kinds.any(|kind| {
             other.listens.contains(kind) || other.entry.iter().any(|rule| rule.on.contains(kind))
         })
     }));
-    let mut channels = AudienceChannels {
-        email: false,
-        phone: false,
-    };
+    let mut channels = AudienceChannels { email: false, phone: false };
     for action in affected.iter().flat_map(|journey| journey.actions()) {
         if action.kind.goes_to(Destination::Relay) {
             channels.email = true;
@@ -41,11 +34,7 @@ pub(super) fn of(api: &ApiContext, space: &str, journey: &Compiled) -> AudienceC
 }
 
 fn may_use_phone(api: &ApiContext, space: &str, action: &Action) -> bool {
-    let is_phone = |name: &str| {
-        PHONE_WORDS
-            .iter()
-            .any(|word| name.to_lowercase().contains(word))
-    };
+    let is_phone = |name: &str| PHONE_WORDS.iter().any(|word| name.to_lowercase().contains(word));
     let to = action.to.as_ref().map_or("", |to| to.source.as_str());
     let expressions = body_expressions(vec![&action.body]);
     let mut paths = expressions.into_iter().flat_map(Expression::builtins);

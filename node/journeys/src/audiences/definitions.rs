@@ -64,10 +64,7 @@ impl Unseen {
         let expired = kept.and_then(|kept| audience.retention_warning(kept));
         Unseen {
             expired: expired.map(|message| {
-                (
-                    message,
-                    "shorten its period, or keep history for longer".to_owned(),
-                )
+                (message, "shorten its period, or keep history for longer".to_owned())
             }),
             types: types.map(str::to_owned).collect(),
             discarded: seen.discard_warning(space, |kind, at| {
@@ -84,10 +81,7 @@ impl Unseen {
         let types = self.types.iter().map(|kind| {
             let help =
                 "check its spelling on the Signals page, or with `sojourn signal types`".to_owned();
-            (
-                format!("no signal of type `{kind}` has been received"),
-                help,
-            )
+            (format!("no signal of type `{kind}` has been received"), help)
         });
         let warning = |(message, help)| v1::Problem {
             path: "when".to_owned(),
@@ -179,10 +173,7 @@ pub(super) async fn put(
     let audience = match parse(api, &request.text).await? {
         Ok(audience) => audience,
         Err(problems) => {
-            return Ok(v1::PutAudienceResponse {
-                problems,
-                ..Default::default()
-            });
+            return Ok(v1::PutAudienceResponse { problems, ..Default::default() });
         }
     };
     let name = audience.name.as_str();
@@ -212,10 +203,7 @@ pub(super) async fn put(
             workspace: space.to_owned(),
             journey: name.to_owned(),
             expected: revision,
-            save: Some(CatalogDraft {
-                text: request.text.clone(),
-                ..Default::default()
-            }),
+            save: Some(CatalogDraft { text: request.text.clone(), ..Default::default() }),
         })))
     };
     let changed = commit(api, call, by, decide).await?;

@@ -32,10 +32,8 @@ pub(super) fn affected(
     };
     let mut names = Vec::from_iter(all.iter().flat_map(started_by));
     while let Some(name) = names.pop() {
-        let is_closed = matches!(
-            space.state(&name),
-            JourneyState::Dropped | JourneyState::Draining
-        );
+        let is_closed =
+            matches!(space.state(&name), JourneyState::Dropped | JourneyState::Draining);
         if !is_closed
             && all.iter().all(|known| known.name != name)
             && let Some((_, journey)) = space.entering(&name, &customer.key)
@@ -49,14 +47,12 @@ pub(super) fn affected(
 
 fn reached(space: &WorkspaceView, kind: &str, plan: &Plan) -> Vec<Arc<Compiled>> {
     let journeys = plan.parts.iter().filter_map(|part| match part {
-        PlanPart::Enter {
-            journey, version, ..
-        } => space.version(journey, *version),
-        PlanPart::Existing {
-            journey, version, ..
-        } if space.state(journey) != JourneyState::Dropped => space
-            .version(journey, *version)
-            .filter(|journey| journey.listens.contains(kind)),
+        PlanPart::Enter { journey, version, .. } => space.version(journey, *version),
+        PlanPart::Existing { journey, version, .. }
+            if space.state(journey) != JourneyState::Dropped =>
+        {
+            space.version(journey, *version).filter(|journey| journey.listens.contains(kind))
+        }
         _ => None,
     });
     journeys.collect()

@@ -27,9 +27,7 @@ pub(crate) fn current<'a>(
     // The sweep does not stamp the records in which nothing changes.
     let is_swept = || {
         let state = shard.context.state.lock();
-        state
-            .audiences
-            .is_swept(&record.workspace, index.fingerprint())
+        state.audiences.is_swept(&record.workspace, index.fingerprint())
     };
     let is_due = customer.audiences.due().is_some_and(|due| due <= now);
     if !is_due && (index.is_current(customer) || is_swept()) {

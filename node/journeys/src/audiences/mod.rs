@@ -119,10 +119,7 @@ impl AudiencesService {
         }
 
         if !signals.is_empty() {
-            let batch = v1::SendBatchRequest {
-                workspace: request.workspace.clone(),
-                signals,
-            };
+            let batch = v1::SendBatchRequest { workspace: request.workspace.clone(), signals };
             let sent = send_batch(&self.api, call, batch).await?;
             for (index, item) in indices.into_iter().zip(sent.results) {
                 if let Some(other) = unless_started(&request.journey, item) {
@@ -130,10 +127,7 @@ impl AudiencesService {
                 }
             }
         }
-        Ok(v1::EnrolResponse {
-            results,
-            r#type: campaign.kind.clone(),
-        })
+        Ok(v1::EnrolResponse { results, r#type: campaign.kind.clone() })
     }
 
     /// Has a shard's owner work out what each candidate's signal would do. Returns their indices, signals and results.
@@ -148,9 +142,7 @@ impl AudiencesService {
         // The owner looks members up by their first identifier, so that has to be the key that was resolved here.
         let members = candidates.iter().map(|candidate| {
             let mut member = request.members[candidate.index].clone();
-            member
-                .identifiers
-                .insert(0, identifier_to(&candidate.customer.key));
+            member.identifiers.insert(0, identifier_to(&candidate.customer.key));
             member.identifiers.truncate(SIGNAL_IDENTIFIERS);
             member
         });
@@ -175,11 +167,8 @@ impl AudiencesService {
                 })
             })
         };
-        let response = self
-            .api
-            .owners
-            .read(&call, shard, &part, None, here, rpc::audiences::Enrol)
-            .await?;
+        let response =
+            self.api.owners.read(&call, shard, &part, None, here, rpc::audiences::Enrol).await?;
         let results = candidates.iter().zip(response.results);
         Ok(results
             .map(|(candidate, result)| (candidate.index, candidate.sent.clone(), result))
@@ -191,11 +180,10 @@ impl AudiencesService {
 fn live(api: &ApiContext, space: &str, name: &str) -> Result<(u32, Arc<Compiled>), Status> {
     let journey = published(api, space, name)?;
     let live = journey.live().filter(|_| !journey.deleted);
-    live.and_then(|live| Some((live.version, live.compiled.clone().ok()?)))
-        .ok_or_else(|| {
-            let text = format!("journey {name} has no live version; publish it first");
-            errors::with_reason(Code::FailedPrecondition, "not_live", text)
-        })
+    live.and_then(|live| Some((live.version, live.compiled.clone().ok()?))).ok_or_else(|| {
+        let text = format!("journey {name} has no live version; publish it first");
+        errors::with_reason(Code::FailedPrecondition, "not_live", text)
+    })
 }
 
 /// Validates the parts of a request that apply to all members.

@@ -45,25 +45,17 @@ pub(super) async fn preview(
         let why = format!("expected at most {}", limits::AUDIENCE_SAMPLES);
         return Err(errors::invalid_field("samples", why));
     }
-    let invalid = |problems| v1::PreviewAudienceResponse {
-        problems,
-        ..Default::default()
-    };
+    let invalid = |problems| v1::PreviewAudienceResponse { problems, ..Default::default() };
     let audience = match parse(api, &request.text).await? {
         Ok(audience) => audience,
         Err(problems) => return Ok(invalid(problems)),
     };
     let before = index(&api.catalog.newest(), space);
     if let Err(message) = before.check_room(&audience) {
-        return Ok(invalid(vec![v1::Problem {
-            message,
-            ..Default::default()
-        }]));
+        return Ok(invalid(vec![v1::Problem { message, ..Default::default() }]));
     }
-    let mut page = v1::PreviewAudienceResponse {
-        name: audience.name.clone(),
-        ..Default::default()
-    };
+    let mut page =
+        v1::PreviewAudienceResponse { name: audience.name.clone(), ..Default::default() };
     if request.page_token.is_empty() {
         let unseen = Unseen::find(api, space, &audience).await;
         page.problems = unseen.warnings(&request.text);
@@ -88,11 +80,8 @@ pub(super) async fn preview(
             break;
         }
         let samples = request.samples.saturating_sub(page.samples.len() as u32);
-        let request = v1::PreviewAudienceRequest {
-            samples,
-            page_token: walk.token(),
-            ..request.clone()
-        };
+        let request =
+            v1::PreviewAudienceRequest { samples, page_token: walk.token(), ..request.clone() };
         let here = |shard: Arc<Shard>, _: ReadFreshness| {
             let comparison = comparison.clone();
             reading(move || comparison.of_shard(&shard, walk, samples as usize))
@@ -145,14 +134,8 @@ impl Comparison {
         let (key, now) = (self.audience.key(), self.now);
         let is_saved = self.before.by_key(key).is_some();
         let mut page = v1::PreviewAudienceResponse::default();
-        let (view, departure) = (
-            shard.context.view(),
-            Departure {
-                key,
-                at: now,
-                kind: DepartureKind::Redefined,
-            },
-        );
+        let (view, departure) =
+            (shard.context.view(), Departure { key, at: now, kind: DepartureKind::Redefined });
         let reads_history = !self.audience.measures().is_empty();
         let detail = match is_saved {
             true => Detail::Whole,
@@ -171,8 +154,7 @@ impl Comparison {
             // Unless the customer is shared, adding the tallies does not copy it.
             let mut customer = record.customer;
             if let Some(fill) = fill.transpose()? {
-                self.after
-                    .take_fill(Arc::make_mut(&mut customer), fill, now);
+                self.after.take_fill(Arc::make_mut(&mut customer), fill, now);
             }
             let verdict = self.audience.verdict(&customer, now);
             let is_member = verdict == Verdict::Member;

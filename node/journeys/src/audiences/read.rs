@@ -40,9 +40,7 @@ pub(super) async fn read(
         sync::refresh(&api.membership).await;
         hints(api.shards.signal_types.types(space), journey.as_deref())
     };
-    let channels = journey
-        .as_ref()
-        .map(|journey| super::channels::of(api, space, journey));
+    let channels = journey.as_ref().map(|journey| super::channels::of(api, space, journey));
     let turn = tokio::time::timeout_at(call.until, api.trials.clone().acquire_owned()).await;
     let Ok(Ok(turn)) = turn else {
         let retry_after = Duration::from_secs(1);
@@ -114,14 +112,9 @@ pub(super) async fn import_hints(api: &ApiContext, space: &str) -> ColumnHints {
 fn hints(mut seen: v1::ListSignalTypesResponse, journey: Option<&Compiled>) -> ColumnHints {
     let is_entry =
         |kind: &String| journey.is_some_and(|j| j.entry.iter().any(|r| r.on.contains(kind)));
-    seen.types
-        .retain(|seen| !is_built_in(&seen.r#type) || seen.r#type == IMPORTED);
+    seen.types.retain(|seen| !is_built_in(&seen.r#type) || seen.r#type == IMPORTED);
     seen.types.sort_by_key(|seen| {
-        std::cmp::Reverse((
-            is_entry(&seen.r#type),
-            seen.r#type != IMPORTED,
-            seen.last_seen,
-        ))
+        std::cmp::Reverse((is_entry(&seen.r#type), seen.r#type != IMPORTED, seen.last_seen))
     });
     let mut hints = ColumnHints {
         keys: seen.types.iter().map(|t| t.customer_key.clone()).collect(),
@@ -165,14 +158,9 @@ fn entry_expressions(journey: &Compiled) -> Vec<&Expression> {
     let mut all: Vec<&Expression> = rules.flat_map(|r| r.where_.iter().chain(&r.when)).collect();
     all.extend(&journey.instance_key);
     all.extend(journey.variables.iter().filter_map(|v| v.from.as_ref()));
-    let stages = journey
-        .entry
-        .iter()
-        .filter_map(|rule| journey.stages.get(rule.stage));
+    let stages = journey.entry.iter().filter_map(|rule| journey.stages.get(rule.stage));
     let actions = stages.flat_map(|stage| &stage.enter);
-    all.extend(body_expressions(
-        actions.map(|action| &action.body).collect(),
-    ));
+    all.extend(body_expressions(actions.map(|action| &action.body).collect()));
     all
 }
 

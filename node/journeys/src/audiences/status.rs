@@ -51,10 +51,7 @@ pub(super) fn definition(
     let found = index.get(name).zip(state.audiences.get(space, name));
     let (saved, stored) = found.ok_or_else(|| not_found(space, name))?;
     let journeys = usage::by_audience(&view, space).remove(name);
-    Ok(v1::Audience {
-        text: stored.text.clone(),
-        ..to_proto(&state, space, saved, journeys)
-    })
+    Ok(v1::Audience { text: stored.text.clone(), ..to_proto(&state, space, saved, journeys) })
 }
 
 fn state_to(is_ready: bool) -> i32 {
@@ -91,9 +88,7 @@ async fn count(
     if audiences.is_empty() {
         return Ok(Vec::new());
     }
-    let request = v1::ListAudiencesRequest {
-        workspace: space.to_owned(),
-    };
+    let request = v1::ListAudiencesRequest { workspace: space.to_owned() };
     let here = |shard: Arc<Shard>, _| std::future::ready(Ok(of_shard(&shard, space)));
     let (parts, missing) = every_shard(api, call, &request, here, rpc::audiences::List).await?;
     for audience in audiences {
@@ -118,10 +113,7 @@ pub(super) async fn get(
     let (api, space) = (&*service.api, workspace(&request.workspace)?);
     let mut audience = definition(api, space, &request.name)?;
     let missing_shards = count(api, &call, space, std::slice::from_mut(&mut audience)).await?;
-    Ok(v1::GetAudienceResponse {
-        audience: Some(audience),
-        missing_shards,
-    })
+    Ok(v1::GetAudienceResponse { audience: Some(audience), missing_shards })
 }
 
 pub(super) async fn list(
@@ -146,10 +138,7 @@ pub(super) async fn list(
     }
     audiences.sort_by(|a, b| a.name.cmp(&b.name));
     let missing_shards = count(api, &call, space, &mut audiences).await?;
-    Ok(v1::ListAudiencesResponse {
-        audiences,
-        missing_shards,
-    })
+    Ok(v1::ListAudiencesResponse { audiences, missing_shards })
 }
 
 /// Checks that the audiences of a batch's filter are computed, because a batch selects by stored memberships.

@@ -68,10 +68,8 @@ pub(super) async fn journeys_with_executions(
     if !naming.is_empty()
         && let Some(behind) = lagging(api, view.position, until).await.first()
     {
-        let text = format!(
-            "shard {} has not received the latest journeys yet; try again",
-            behind.shard
-        );
+        let text =
+            format!("shard {} has not received the latest journeys yet; try again", behind.shard);
         return Err(with_reason(Code::Unavailable, "lagging", text));
     }
     let mut found = Vec::new();

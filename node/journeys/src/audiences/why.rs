@@ -73,10 +73,9 @@ fn summary(audience: &Audience, explanation: &Explanation) -> String {
         (Verdict::Member, Some(membership)) => format!("A member since {}.", membership.since),
         (Verdict::Member, None) => "A member.".to_owned(),
         (Verdict::NotMember, _) => "Not a member, because the condition is false.".to_owned(),
-        (Verdict::Unknown(missing), _) => format!(
-            "Not a member, because this is not known yet: {}.",
-            missing.join(", ")
-        ),
+        (Verdict::Unknown(missing), _) => {
+            format!("Not a member, because this is not known yet: {}.", missing.join(", "))
+        }
         (Verdict::Error(error), _) => {
             format!("Not a member, because the condition failed: {error}.")
         }

@@ -134,10 +134,7 @@ pub(super) fn admit(state: &CatalogState, batch: &CatalogBatch) -> Result<(), St
     let named = batch.filter.as_ref().and_then(|f| f.journeys.first());
     if let (Some(Operation::Migrate(migration)), Some(name)) = (operation(batch), named) {
         let journey = state.journeys.get(&(batch.workspace.clone(), name.clone()));
-        let mut versions = journey
-            .iter()
-            .filter(|j| !j.deleted)
-            .flat_map(|j| &j.versions);
+        let mut versions = journey.iter().filter(|j| !j.deleted).flat_map(|j| &j.versions);
         let to = migration.to_version;
         if !versions.any(|version| version.version == to && !version.deleted) {
             return Err(format!("version {to} of journey {name} has been deleted"));

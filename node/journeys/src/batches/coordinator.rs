@@ -84,12 +84,7 @@ impl Cluster for BatchesService {
     ) -> BoxFuture<'_, Result<BatchAnswer, String>> {
         Box::pin(async move {
             let until = Instant::now() + within;
-            let call = CallContext {
-                within,
-                last: until,
-                until,
-                ..CallContext::internal()
-            };
+            let call = CallContext { within, last: until, until, ..CallContext::internal() };
             let answer = ask(self, &call, &request).await;
             answer.map_err(|status| status.message().to_owned())
         })

@@ -33,11 +33,9 @@ pub(super) fn add(all: &mut Vec<AudienceExclusion>, code: &str, reason: &str, co
     let mut of_code = all.iter_mut().filter(|one| one.code == code);
     match of_code.find(|one| one.reason == reason || code == Refusal::UNRENDERABLE) {
         Some(known) => known.count += count,
-        None => all.push(AudienceExclusion {
-            code: code.to_owned(),
-            reason: reason.to_owned(),
-            count,
-        }),
+        None => {
+            all.push(AudienceExclusion { code: code.to_owned(), reason: reason.to_owned(), count })
+        }
     }
 }
 
@@ -61,10 +59,7 @@ impl Counts {
     ) -> Result<Totals, Unfinished> {
         let key = key(wanted);
         let mut totals = self.take(&key).await.unwrap_or_else(|| {
-            let unread = BatchAnswer {
-                next: Some(0),
-                ..BatchAnswer::default()
-            };
+            let unread = BatchAnswer { next: Some(0), ..BatchAnswer::default() };
             vec![unread; shards.into()]
         });
         let (mut open, mut requests) = (Vec::new(), Vec::new());

@@ -50,13 +50,8 @@ pub(super) async fn enrol(
         rate: rate_or_default(request.rate)?,
         ..enrolling(space, enrol.clone(), clock::wall())
     };
-    let with_id = |state: &CatalogState| {
-        state
-            .batches
-            .of(space)
-            .find(|b| b.id == request.id)
-            .cloned()
-    };
+    let with_id =
+        |state: &CatalogState| state.batches.of(space).find(|b| b.id == request.id).cloned();
     // A repetition finds its batch even if it would not be valid any more.
     let mut earlier = with_id(&state);
     if earlier.is_none() {

@@ -43,10 +43,7 @@ pub(crate) async fn preview(
     for one in parts.into_iter().flat_map(|part| part.stages) {
         *counts.entry((one.journey, one.stage)).or_default() += one.count;
     }
-    Ok(v1::PreviewBatchResponse {
-        missing_shards,
-        ..response(counts, at_least)
-    })
+    Ok(v1::PreviewBatchResponse { missing_shards, ..response(counts, at_least) })
 }
 
 fn count(
@@ -65,11 +62,7 @@ fn count(
 }
 
 fn response(counts: Counts, at_least: bool) -> v1::PreviewBatchResponse {
-    let stage = |((journey, stage), count)| v1::BatchStage {
-        journey,
-        stage,
-        count,
-    };
+    let stage = |((journey, stage), count)| v1::BatchStage { journey, stage, count };
     v1::PreviewBatchResponse {
         count: counts.values().sum(),
         at_least,

@@ -56,9 +56,7 @@ pub(crate) fn of_broadcast(
 ) -> Result<CountMembers, Status> {
     let mut revision = 0;
     for audience in Recipients::of(broadcast).audiences() {
-        revision = request(state, &broadcast.workspace, audience)?
-            .revision
-            .max(revision);
+        revision = request(state, &broadcast.workspace, audience)?.revision.max(revision);
     }
     Ok(CountMembers {
         workspace: broadcast.workspace.clone(),
@@ -84,13 +82,7 @@ pub(crate) async fn count(
     wanted: CountMembers,
 ) -> Result<v1::AudienceReach, Status> {
     let answers = gather(api, &wanted, call.left()).await?;
-    reading(move || {
-        Ok(total(
-            answers,
-            wanted.broadcast.iter().any(is_once_per_address),
-        ))
-    })
-    .await
+    reading(move || Ok(total(answers, wanted.broadcast.iter().any(is_once_per_address)))).await
 }
 
 /// Collects each shard's count, and fails as [`count`] does.
@@ -108,11 +100,7 @@ async fn gather(
     let ask = |shard: u32, from: u64| {
         let mut wanted = wanted.clone();
         wanted.from = from;
-        let request = BatchRequest {
-            shard,
-            batch: 0,
-            step: Some(Step::Members(wanted)),
-        };
+        let request = BatchRequest { shard, batch: 0, step: Some(Step::Members(wanted)) };
         Cluster::ask(api, request, within.saturating_sub(start.elapsed()) * 3 / 4)
     };
     loop {
@@ -139,10 +127,9 @@ fn total(answers: Vec<BatchAnswer>, once_per_address: bool) -> v1::AudienceReach
     for answer in answers {
         reach.members += answer.total;
         addresses.extend(answer.addresses);
-        for (all, more) in [
-            (&mut reach.excluded, answer.excluded),
-            (&mut reach.notes, answer.notes),
-        ] {
+        for (all, more) in
+            [(&mut reach.excluded, answer.excluded), (&mut reach.notes, answer.notes)]
+        {
             for one in more {
                 add(all, &one.code, &one.reason, one.count);
             }
@@ -174,18 +161,12 @@ pub(super) async fn choices(
     let Some(broadcast) = found.filter(|broadcast| is_once_per_address(broadcast)) else {
         return Ok(Vec::new());
     };
-    let wanted = CountMembers {
-        batch: batch.number,
-        ..of_broadcast(&state, broadcast)?
-    };
+    let wanted = CountMembers { batch: batch.number, ..of_broadcast(&state, broadcast)? };
     // Another attempt would commit the lists again, so the count continues for as long as it is needed.
     let may_continue = || {
         let state = api.catalog.state();
         api.membership.coordinates()
-            && state
-                .batches
-                .get(batch.number)
-                .is_some_and(|now| now.state == batch.state)
+            && state.batches.get(batch.number).is_some_and(|now| now.state == batch.state)
     };
     let answers = loop {
         match gather(api, &wanted, sojourn_engine::limits::DEADLINE_MAX).await {
@@ -223,12 +204,8 @@ pub(super) async fn of_shard(
     wanted: &CountMembers,
     until: Instant,
 ) -> Result<BatchAnswer, String> {
-    let total = members::count(
-        &shard.context,
-        &wanted.workspace,
-        &wanted.audience,
-        wanted.revision,
-    );
+    let total =
+        members::count(&shard.context, &wanted.workspace, &wanted.audience, wanted.revision);
     if total.is_none() || (wanted.enrol.is_none() && wanted.broadcast.is_none()) {
         return Ok(BatchAnswer {
             total: total.unwrap_or(0),
@@ -239,10 +216,7 @@ pub(super) async fn of_shard(
     // The rest of the time is for answering.
     let until = until - until.saturating_duration_since(Instant::now()) / 4;
     let Ok(_turn) = tokio::time::timeout_at(until, api.scans.acquire()).await else {
-        return Ok(BatchAnswer {
-            next: Some(wanted.from),
-            ..BatchAnswer::default()
-        });
+        return Ok(BatchAnswer { next: Some(wanted.from), ..BatchAnswer::default() });
     };
     let until = match wanted.batch {
         0 => until,
@@ -262,13 +236,8 @@ pub(super) async fn unsent(
     let template = broadcast.content.clone().unwrap_or_default().template;
     let until = Instant::now() + limits::DEADLINE / 2;
     let count = move || shard.count_messages(&space, Some(&template), until);
-    let status = tokio::task::spawn_blocking(count)
-        .await
-        .map_err(|error| error.to_string())?;
-    let own = status
-        .waiting
-        .iter()
-        .filter(|group| group.journey == journey);
+    let status = tokio::task::spawn_blocking(count).await.map_err(|error| error.to_string())?;
+    let own = status.waiting.iter().filter(|group| group.journey == journey);
     let waiting: u64 = own.map(|group| group.count).sum();
     Ok(BatchAnswer {
         total: waiting + status.in_flight + u64::from(status.partial),

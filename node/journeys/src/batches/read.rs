@@ -125,9 +125,7 @@ pub(crate) async fn list(
         false => Progress::default(),
     };
     let batches = batches.iter().map(|batch| to_proto(batch, &progress));
-    Ok(v1::ListBatchesResponse {
-        batches: batches.collect(),
-    })
+    Ok(v1::ListBatchesResponse { batches: batches.collect() })
 }
 
 sojourn_node_runtime::page_token! {
@@ -162,10 +160,7 @@ pub(crate) async fn results(
         return Err(with_reason(Code::FailedPrecondition, "no_results", text));
     }
     // This call has been forwarded to the catalog's owner, which asks the shards on its own behalf.
-    let onward = CallContext {
-        forwarded: false,
-        ..*call
-    };
+    let onward = CallContext { forwarded: false, ..*call };
     let mut response = v1::ListBatchResultsResponse::default();
     for shard in first..api.shards.count() {
         let read = stored::BatchRequest {
@@ -193,12 +188,6 @@ mod tests {
 
     #[test]
     fn page_tokens_keep_their_released_text() {
-        page_token::assert_text(
-            Token {
-                shard: 12,
-                index: 1_000,
-            },
-            "12.1000",
-        );
+        page_token::assert_text(Token { shard: 12, index: 1_000 }, "12.1000");
     }
 }

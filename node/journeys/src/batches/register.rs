@@ -27,18 +27,8 @@ pub(crate) fn register(registry: &mut Registry<'_>) -> BatchesService {
     rpcs!(registry, service.clone() => audiences {
         EnrolAudience => enrol::enrol, CatalogOwner, ExecutionsAct, needs Audiences, limit SMALL_MESSAGE_BYTES;
     });
-    registry
-        .peer_services
-        .add_service(coordinator::service(&service));
-    registry.add_job(Job::restartable(
-        "batch_lists",
-        &service,
-        coordinator::make_lists,
-    ));
-    registry.add_job(Job::restartable(
-        "batch_completion",
-        &service,
-        coordinator::finish,
-    ));
+    registry.peer_services.add_service(coordinator::service(&service));
+    registry.add_job(Job::restartable("batch_lists", &service, coordinator::make_lists));
+    registry.add_job(Job::restartable("batch_completion", &service, coordinator::finish));
     service
 }

@@ -38,18 +38,9 @@ pub(super) fn scan(
     wanted: &CountMembers,
     until: Instant,
 ) -> Result<BatchAnswer, String> {
-    let broadcast = wanted
-        .broadcast
-        .as_ref()
-        .map(|record| Broadcast::new(api, shard, record))
-        .transpose()?;
-    let list = shard
-        .context
-        .state
-        .lock()
-        .batches
-        .get(wanted.batch)
-        .cloned();
+    let broadcast =
+        wanted.broadcast.as_ref().map(|record| Broadcast::new(api, shard, record)).transpose()?;
+    let list = shard.context.state.lock().batches.get(wanted.batch).cloned();
     let compares_addresses =
         !wanted.only_total && wanted.broadcast.iter().any(once::is_once_per_address);
     let (mut answer, mut from) = (BatchAnswer::default(), wanted.from);
@@ -113,19 +104,8 @@ fn messages(
     start: Start,
 ) -> Result<Vec<Prediction>, ReadError> {
     let due = member.deadline.map(|_| member.at);
-    let signal = signal_from_stored(members::entry_signal(
-        0,
-        audience,
-        &member.customer.key,
-        due,
-    ))?;
-    let events = enter::start(
-        journey,
-        start,
-        member.customer,
-        &signal,
-        Moment::now(member.at),
-    );
+    let signal = signal_from_stored(members::entry_signal(0, audience, &member.customer.key, due))?;
+    let events = enter::start(journey, start, member.customer, &signal, Moment::now(member.at));
     member.messages(journey, Execution::replay(&events).as_ref())
 }
 
@@ -134,39 +114,20 @@ fn review_enrolment(
     member: &Forecast<'_>,
     answer: &mut BatchAnswer,
 ) -> Result<(), ReadError> {
-    let enrolment = Enrolment {
-        audience: &enrol.audience,
-        journey: &enrol.journey,
-        again: enrol.again,
-    };
+    let enrolment =
+        Enrolment { audience: &enrol.audience, journey: &enrol.journey, again: enrol.again };
     let view = member.shard.view();
     let space = view.workspace_or_empty(member.workspace);
     let planned = enrolment.plan(space, member.customer, member.at, &|_, _| false);
     if let Err(why) = planned {
         add(&mut answer.excluded, why.code(), why.reason(), 1);
-    } else if let Ok(PlanPart::Enter {
-        version,
-        instance,
-        run,
-        stage,
-        ..
-    }) = planned
+    } else if let Ok(PlanPart::Enter { version, instance, run, stage, .. }) = planned
         && let Some(journey) = Catalog::version(space, &enrol.journey, version)
     {
-        let start = Start {
-            version,
-            instance,
-            run,
-            stage,
-        };
+        let start = Start { version, instance, run, stage };
         let all = messages(member, &enrol.audience, &journey, start)?;
         if let Some(Err(why)) = all.iter().min_by_key(|one| one.is_err()) {
-            add(
-                &mut answer.notes,
-                why.code,
-                &format!("not contacted ({})", why.reason),
-                1,
-            );
+            add(&mut answer.notes, why.code, &format!("not contacted ({})", why.reason), 1);
         }
     }
     Ok(())
@@ -191,9 +152,7 @@ impl<'a> Broadcast<'a> {
             record,
             content,
             schedule: schedule(record),
-            journey: shard
-                .view()
-                .compile_broadcast(&api.catalog.state(), record)?,
+            journey: shard.view().compile_broadcast(&api.catalog.state(), record)?,
             is_translated,
         })
     }
@@ -213,17 +172,9 @@ impl<'a> Broadcast<'a> {
         } else {
             let deadline = Some(deadline(self.record, due));
             // The last stage sends the email.
-            let start = Start {
-                version: 1,
-                instance: None,
-                run: 1,
-                stage: self.journey.stages.len() - 1,
-            };
-            let member = Forecast {
-                at,
-                deadline,
-                ..*member
-            };
+            let start =
+                Start { version: 1, instance: None, run: 1, stage: self.journey.stages.len() - 1 };
+            let member = Forecast { at, deadline, ..*member };
             let email = messages(&member, &self.content.audience, &self.journey, start)?.pop();
             email.unwrap_or_else(|| Err(Exclusion::NoAddress.into()))
         };
@@ -240,30 +191,20 @@ impl<'a> Broadcast<'a> {
         if is_delayed {
             note("delayed", "delayed by quiet hours or a frequency cap");
         }
-        match (
-            reading::zone_attribute(customer),
-            reading::customer_zone(customer),
-        ) {
-            (Some(_), None) => note(
-                "unusable_zone",
-                "unusable time zone, so the default applies",
-            ),
+        match (reading::zone_attribute(customer), reading::customer_zone(customer)) {
+            (Some(_), None) => note("unusable_zone", "unusable time zone, so the default applies"),
             (None, _) if self.content.local => {
                 note("no_zone", "no time zone, so the workspace's applies")
             }
             _ => {}
         }
-        let mut named = language::ATTRIBUTES
-            .iter()
-            .filter_map(|name| customer.attributes.get(*name));
+        let mut named =
+            language::ATTRIBUTES.iter().filter_map(|name| customer.attributes.get(*name));
         if self.is_translated
             && language::of_customer(customer).is_none()
             && named.any(|attribute| !attribute.value.to_text().trim().is_empty())
         {
-            note(
-                "unusable_language",
-                "language is not a code such as de, so the default applies",
-            );
+            note("unusable_language", "language is not a code such as de, so the default applies");
         }
     }
 }

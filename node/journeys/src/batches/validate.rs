@@ -35,10 +35,7 @@ pub(super) fn authorize(
         }
         Some(Operation::Signal(_)) => {
             // The catalog's owner checks again, although another node has forwarded the call.
-            let direct = CallContext {
-                forwarded: false,
-                ..*call
-            };
+            let direct = CallContext { forwarded: false, ..*call };
             return SourceCheck::new(api, &direct, rpc).check(api, workspace, SOURCE);
         }
         Some(Operation::Enrol(_)) => return authorize_sending(api, call, rpc, workspace),
@@ -145,10 +142,7 @@ pub(super) fn against_catalog(api: &ApiContext, batch: &CatalogBatch) -> Result<
             None => Ok(()),
         },
         Some(Operation::Signal(signal)) => {
-            let anyone = v1::Identifier {
-                name: "id".to_owned(),
-                value: "1".to_owned(),
-            };
+            let anyone = v1::Identifier { name: "id".to_owned(), value: "1".to_owned() };
             let checked = Input::signal(space, selection::signal(1, signal, anyone));
             checked.map(drop).map_err(|mut wrong| {
                 for violation in &mut wrong {
@@ -159,15 +153,11 @@ pub(super) fn against_catalog(api: &ApiContext, batch: &CatalogBatch) -> Result<
         }
         Some(Operation::Migrate(migration)) => match filter.journeys.as_slice() {
             [journey] => crate::migrations::validate(api, space, journey, migration).map(drop),
-            _ => Err(invalid_field(
-                "filter.journeys",
-                "a migration needs exactly one journey",
-            )),
+            _ => Err(invalid_field("filter.journeys", "a migration needs exactly one journey")),
         },
-        Some(Operation::Enrol(_)) => Err(invalid_field(
-            "operation",
-            "enrol an audience with Audiences.EnrolAudience",
-        )),
+        Some(Operation::Enrol(_)) => {
+            Err(invalid_field("operation", "enrol an audience with Audiences.EnrolAudience"))
+        }
         Some(_) => Ok(()),
     }
 }

@@ -42,20 +42,13 @@ fn check_names(
 ) -> Result<(), (&'static str, String)> {
     let (audience, template) = (&content.audience, &content.template);
     if content.everyone && !audience.is_empty() {
-        return Err((
-            "content.audience",
-            "expected either an audience or everyone".to_owned(),
-        ));
+        return Err(("content.audience", "expected either an audience or everyone".to_owned()));
     }
     if let Some(name) = Recipients::from(content)
         .audiences()
         .find(|name| state.audiences.get(space, name).is_none())
     {
-        let field = if name == audience {
-            "content.audience"
-        } else {
-            "content.exclude"
-        };
+        let field = if name == audience { "content.audience" } else { "content.exclude" };
         return Err((field, format!("there is no audience {name:?}")));
     }
     if content.exclude.contains(audience) {
@@ -91,11 +84,7 @@ async fn prepare(
     let resend_warning =
         Box::pin(resend::check(api, call, state, space, &content.resend_of)).await?;
     if !content.topic.is_empty() {
-        let policy = api
-            .actions
-            .contacts
-            .policy(&api.actions, space)
-            .unwrap_or_default();
+        let policy = api.actions.contacts.policy(&api.actions, space).unwrap_or_default();
         let known = policy.require_topic(&content.topic).map(drop);
         known.map_err(|why| invalid_field("content.topic", why))?;
     }
@@ -104,30 +93,15 @@ async fn prepare(
     let now = clock::wall();
     let schedule = Schedule::new(&content.at, content.local, zone, now);
     let schedule = schedule.map_err(|why| invalid_field("content.at", why))?;
-    let v1::BroadcastContent {
-        audience,
-        template,
-        topic,
-        local,
-        ..
-    } = content;
+    let v1::BroadcastContent { audience, template, topic, local, .. } = content;
     let text = broadcast::journey_text(name, audience, template, topic, *local);
     let journeys = JourneysService::from(api.api.clone());
-    let checked = journeys
-        .compile_text(space, text.clone())
-        .await?
-        .map_err(|problems| {
-            let messages: Vec<_> = problems
-                .into_iter()
-                .map(|problem| problem.message)
-                .collect();
-            invalid_field("content", messages.join("; "))
-        })?;
+    let checked = journeys.compile_text(space, text.clone()).await?.map_err(|problems| {
+        let messages: Vec<_> = problems.into_iter().map(|problem| problem.message).collect();
+        invalid_field("content", messages.join("; "))
+    })?;
     // Only the email is the user's choice.
-    let warnings = checked
-        .warnings
-        .into_iter()
-        .filter(|w| w.path.contains(".enter"));
+    let warnings = checked.warnings.into_iter().filter(|w| w.path.contains(".enter"));
     let record = CatalogBroadcast {
         workspace: space.to_owned(),
         name: name.to_owned(),
@@ -139,9 +113,7 @@ async fn prepare(
         state: v1::BroadcastState::Sending.into(),
         ..CatalogBroadcast::default()
     };
-    let warnings = warnings
-        .map(|warning| warning.message)
-        .chain(resend_warning);
+    let warnings = warnings.map(|warning| warning.message).chain(resend_warning);
     Ok((record, warnings.collect()))
 }
 
@@ -188,10 +160,7 @@ pub(super) async fn send(
     if is_new && api.actions.relay_for(space).is_none() {
         shown.note = "no email relay is configured, so its emails will be skipped".to_owned();
     }
-    Ok(v1::SendBroadcastResponse {
-        broadcast: Some(shown),
-        duplicate: !is_new,
-    })
+    Ok(v1::SendBroadcastResponse { broadcast: Some(shown), duplicate: !is_new })
 }
 
 /// Stores a new broadcast. Returns false if a concurrent request has taken its name.
@@ -252,11 +221,7 @@ pub(super) async fn reschedule(
     call: &CallContext,
     request: &v1::RescheduleBroadcastRequest,
 ) -> Result<v1::Broadcast, Status> {
-    let (space, by, name) = (
-        workspace(&request.workspace)?,
-        actor(&request.actor)?,
-        &request.name,
-    );
+    let (space, by, name) = (workspace(&request.workspace)?, actor(&request.actor)?, &request.name);
     check_name(name)?;
     authorize_sending(api, call, rpc::audiences::RescheduleBroadcast::PATH, space)?;
     if request.now != request.at.is_empty() {
@@ -267,10 +232,7 @@ pub(super) async fn reschedule(
     let content = v1::BroadcastContent {
         at: request.at.clone(),
         local: request.local,
-        ..find(&state, space, name)?
-            .content
-            .clone()
-            .unwrap_or_default()
+        ..find(&state, space, name)?.content.clone().unwrap_or_default()
     };
     let (new, _) = prepare(api, call, &state, space, name, &content).await?;
     let replace = |state: &CatalogState| match state.broadcasts.get(space, name) {
@@ -285,9 +247,9 @@ pub(super) async fn reschedule(
             }),
             batch: None,
         }))),
-        Some(old) if old.content != new.content => Err(format!(
-            "broadcast {name} has already started; you can still pause or cancel it"
-        )),
+        Some(old) if old.content != new.content => {
+            Err(format!("broadcast {name} has already started; you can still pause or cancel it"))
+        }
         // A repeated request may find that the first one has started it.
         _ => Ok(None),
     };
@@ -338,9 +300,7 @@ async fn control(
 ) -> Result<v1::Broadcast, Status> {
     let (space, by) = (workspace(&request.workspace)?, actor(&request.actor)?);
     let take = |state: &CatalogState| match state.broadcasts.get(space, &request.name) {
-        Some(old) => Ok(step
-            .apply(old, &state.batches, clock::wall())?
-            .map(Change::Broadcast)),
+        Some(old) => Ok(step.apply(old, &state.batches, clock::wall())?.map(Change::Broadcast)),
         None => Ok(None),
     };
     let changed = api.catalog.change(by, call.left(), take).await;
@@ -350,9 +310,7 @@ async fn control(
     let behind = lagging(api, position, Instant::now() + call.left() / 3).await;
     let mut shown = read::one(api, call, &state, found).await?;
     // A shard that does not have the change yet may still be sending.
-    shown
-        .missing_shards
-        .extend(behind.iter().map(|behind| behind.shard));
+    shown.missing_shards.extend(behind.iter().map(|behind| behind.shard));
     shown.missing_shards.sort_unstable();
     shown.missing_shards.dedup();
     Ok(shown)

@@ -34,11 +34,8 @@ pub(super) async fn run(api: BatchesService) {
     loop {
         owner.turn().await;
         let all = api.catalog.state().broadcasts.clone();
-        let sending: Vec<_> = all
-            .all()
-            .filter(|b| b.state() == BroadcastState::Sending)
-            .cloned()
-            .collect();
+        let sending: Vec<_> =
+            all.all().filter(|b| b.state() == BroadcastState::Sending).cloned().collect();
         waiting.retain(|batch, _| sending.iter().any(|b| b.batch == *batch));
         for broadcast in sending {
             if let Some(step) = next_step(&api, &broadcast, &mut waiting).await {
@@ -93,18 +90,13 @@ fn has_stalled(waiting: &mut Waiting, batch: u64, count: u64) -> bool {
 async fn has_no_emails(api: &BatchesService, broadcast: &CatalogBroadcast) -> bool {
     let step = batch_request::Step::Unsent(broadcast.clone());
     let answers = ask_each(api, 0, step, limits::DEADLINE).await;
-    answers
-        .iter()
-        .all(|answer| answer.as_ref().is_ok_and(|answer| answer.total == 0))
+    answers.iter().all(|answer| answer.as_ref().is_ok_and(|answer| answer.total == 0))
 }
 
 /// Takes a step, unless the broadcast has changed since it was read.
 async fn take(api: &BatchesService, read: &CatalogBroadcast, step: BroadcastStep) {
     let tracked = api.require(Feature::BroadcastChoices).is_ok()
-        && api
-            .actions
-            .relay_for(&read.workspace)
-            .is_some_and(|relay| relay.tracks());
+        && api.actions.relay_for(&read.workspace).is_some_and(|relay| relay.tracks());
     let prepare = |state: &CatalogState| {
         let stored = state.broadcasts.get(&read.workspace, &read.name);
         if stored.is_none_or(|stored| **stored != *read) {
@@ -114,15 +106,9 @@ async fn take(api: &BatchesService, read: &CatalogBroadcast, step: BroadcastStep
         if matches!(step, BroadcastStep::Start) {
             broadcast.tracked = tracked;
         }
-        Ok(step
-            .apply(&broadcast, &state.batches, clock::wall())?
-            .map(Change::Broadcast))
+        Ok(step.apply(&broadcast, &state.batches, clock::wall())?.map(Change::Broadcast))
     };
-    if let Err(error) = api
-        .catalog
-        .change("sojourn", limits::DEADLINE, prepare)
-        .await
-    {
+    if let Err(error) = api.catalog.change("sojourn", limits::DEADLINE, prepare).await {
         tracing::warn!(workspace = read.workspace, name = read.name, %error, "a broadcast could not be updated; trying again");
     }
 }

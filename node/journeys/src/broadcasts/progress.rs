@@ -19,11 +19,7 @@ pub(super) struct Progress {
 impl Progress {
     /// `batch` is the broadcast's batch with its current results, unless it has ended.
     pub fn of(broadcast: &CatalogBroadcast, batch: Option<&v1::Batch>, tally: &Tally) -> Progress {
-        let key = (
-            broadcast.workspace.clone(),
-            journey_name(&broadcast.name),
-            1,
-        );
+        let key = (broadcast.workspace.clone(), journey_name(&broadcast.name), 1);
         let journey = tally.0.get(&key).cloned().unwrap_or_default();
         let mut emails = MessageTally::default();
         for counts in journey.messages.values() {
@@ -31,9 +27,7 @@ impl Progress {
         }
         let reasons = batch.map_or(&broadcast.reasons, |batch| &batch.reasons);
         let with_reason = |wanted: Reason<'_>| -> u64 {
-            let matching = reasons
-                .iter()
-                .filter(|one| Reason::of(&one.reason) == wanted);
+            let matching = reasons.iter().filter(|one| Reason::of(&one.reason) == wanted);
             matching.map(|one| one.count).sum()
         };
         // After a restore, members of an earlier list may have entered.
@@ -42,10 +36,7 @@ impl Progress {
             let left_out = results.skipped + results.refused + results.cancelled;
             listed.saturating_sub(journey.started + left_out)
         });
-        let created = journey
-            .stages
-            .get(SENDING_STAGE)
-            .map_or(0, |stage| stage.entered);
+        let created = journey.stages.get(SENDING_STAGE).map_or(0, |stage| stage.entered);
         let failed = emails.still_failed();
         let unsettled = created.saturating_sub(emails.sent + emails.skipped + failed);
         let before_email = to_enter + journey.active();

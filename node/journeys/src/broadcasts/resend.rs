@@ -16,10 +16,8 @@ pub(super) fn complete(
 ) -> Result<BroadcastContent, Status> {
     let mut content = given.cloned().unwrap_or_default();
     if !content.resend_of.is_empty() {
-        let mut original = find(state, space, &content.resend_of)?
-            .content
-            .clone()
-            .unwrap_or_default();
+        let mut original =
+            find(state, space, &content.resend_of)?.content.clone().unwrap_or_default();
         if content.audience.is_empty() && !content.everyone {
             (content.audience, content.everyone) = (original.audience, original.everyone);
         } else {
@@ -54,17 +52,9 @@ pub(super) async fn check(
         return Ok(None);
     }
     let original = find(state, space, name)?;
-    let opened = read::one(api, call, state, original)
-        .await?
-        .counts
-        .unwrap_or_default()
-        .opened;
-    let refuse = |why: &str| {
-        Err(invalid_field(
-            "content.resend_of",
-            format!("broadcast {name} {why}"),
-        ))
-    };
+    let opened = read::one(api, call, state, original).await?.counts.unwrap_or_default().opened;
+    let refuse =
+        |why: &str| Err(invalid_field("content.resend_of", format!("broadcast {name} {why}")));
     let warn = |why: &str| Ok(Some(format!("broadcast {name} {why}")));
     match opened {
         _ if original.ended_at.is_none() => refuse("has not ended; resend it when it has"),

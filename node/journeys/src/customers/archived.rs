@@ -19,19 +19,16 @@ pub(super) fn runs(space: &WorkspaceView, customer: &Customer) -> Vec<v1::Custom
     }));
     archived.sort_by_key(|(broadcast, ..)| broadcast.batch);
     let excess = (archived.len() + customer.runs.len()).saturating_sub(RUNS);
-    let runs = archived
-        .into_iter()
-        .skip(excess)
-        .map(|(broadcast, journey, id)| v1::CustomerRun {
-            execution: id.to_string(),
-            journey,
-            version: 1,
-            instance: None,
-            status: v1::Status::Completed.into(),
-            outcome: Some(SENDING_STAGE.to_owned()),
-            started_at: broadcast.starts_at,
-            ended_at: broadcast.ended_at,
-        });
+    let runs = archived.into_iter().skip(excess).map(|(broadcast, journey, id)| v1::CustomerRun {
+        execution: id.to_string(),
+        journey,
+        version: 1,
+        instance: None,
+        status: v1::Status::Completed.into(),
+        outcome: Some(SENDING_STAGE.to_owned()),
+        started_at: broadcast.starts_at,
+        ended_at: broadcast.ended_at,
+    });
     runs.collect()
 }
 

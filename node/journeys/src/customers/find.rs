@@ -40,11 +40,7 @@ pub(super) async fn find(
     let mut more = parts.iter().any(|part| part.more);
     let mut customers = parts.into_iter().flat_map(|part| part.customers).collect();
     more |= keep_first(&mut customers, wanted.limit);
-    Ok(v1::FindCustomersResponse {
-        customers,
-        more,
-        missing_shards,
-    })
+    Ok(v1::FindCustomersResponse { customers, more, missing_shards })
 }
 
 #[derive(Clone)]
@@ -69,11 +65,7 @@ impl Wanted {
             }
             n => n,
         };
-        Ok(Wanted {
-            workspace: workspace(&request.workspace)?.to_owned(),
-            prefix,
-            limit,
-        })
+        Ok(Wanted { workspace: workspace(&request.workspace)?.to_owned(), prefix, limit })
     }
 
     /// The hashes of the first matching customers by key, and whether there may be more.

@@ -71,18 +71,11 @@ pub(super) async fn list(
         let here = |shard: Arc<Shard>, _: ReadFreshness| {
             let search = search.clone();
             // A replica that is out of touch could miss any number of opt-outs.
-            let catalog = api
-                .catalog
-                .group()
-                .is_current()
-                .then(|| api.catalog.state());
+            let catalog = api.catalog.group().is_current().then(|| api.catalog.state());
             reading(move || scan(&shard, &search, catalog.as_deref(), walk, room))
         };
         let call = call.of_shard(number);
-        let part = api
-            .owners
-            .read(&call, number, &part, None, here, rpc::customers::List)
-            .await?;
+        let part = api.owners.read(&call, number, &part, None, here, rpc::customers::List).await?;
         if request.count_only {
             // A node that runs an earlier release returns the customers instead.
             page.count += part.count + part.customers.len() as u64;
@@ -181,10 +174,7 @@ impl Search {
             Part::Customers,
             now + walk.until.saturating_duration_since(now) / 2,
         ) {
-            Ok(tables) => (
-                self.candidates_in(&tables, walk.from),
-                tables.unread(Part::Customers),
-            ),
+            Ok(tables) => (self.candidates_in(&tables, walk.from), tables.unread(Part::Customers)),
             // The scan reports the error when it reaches that customer.
             Err(_) => (Vec::new(), Some(walk.from)),
         }
@@ -204,22 +194,12 @@ impl Search {
         let (blocks, mut found) = (tables.customers.blocks.iter(), Vec::new());
         for block in blocks.skip_while(|block| block.hashes().last() < Some(&from)) {
             let start = found.len();
-            block.search(
-                workspace,
-                texts::Searched::Values,
-                &needle,
-                |row, values| {
-                    let has_all = parts
-                        .iter()
-                        .all(|part| part.find(values.as_bytes()).is_some());
-                    if has_all || block.is_abridged(row) {
-                        found.push((
-                            block.hashes()[row],
-                            has_all && is_exact && block.is_alone(row),
-                        ));
-                    }
-                },
-            );
+            block.search(workspace, texts::Searched::Values, &needle, |row, values| {
+                let has_all = parts.iter().all(|part| part.find(values.as_bytes()).is_some());
+                if has_all || block.is_abridged(row) {
+                    found.push((block.hashes()[row], has_all && is_exact && block.is_alone(row)));
+                }
+            });
             if address.is_none() && !parts.is_empty() {
                 found.extend(block.abridged(workspace).map(|hash| (hash, false)));
                 found[start..].sort_unstable();
@@ -272,10 +252,7 @@ fn summary(
     passive: &[u32],
 ) -> v1::CustomerSummary {
     let customer = &*state.customer;
-    let attributes = customer
-        .attributes
-        .iter()
-        .filter(|_| search.with_attributes);
+    let attributes = customer.attributes.iter().filter(|_| search.with_attributes);
     let attributes = attributes.map(|(name, one)| (name.clone(), shorten(&one.value.to_text())));
     let active = customer.runs.iter().filter(|run| run.is_active());
     let journeys: BTreeSet<String> = active.map(|run| run.journey.clone()).collect();
@@ -285,10 +262,7 @@ fn summary(
         None => consent::unsubscribed_at(customer).is_some(),
     };
     // The signal that starts a broadcast is not in the trace.
-    let broadcasts = customer
-        .runs
-        .iter()
-        .filter(|run| of_journey(&run.journey).is_some());
+    let broadcasts = customer.runs.iter().filter(|run| of_journey(&run.journey).is_some());
     v1::CustomerSummary {
         identifiers: customer.identifiers.iter().map(identifier_to).collect(),
         name: shorten(&name(customer)),
@@ -348,10 +322,8 @@ mod tests {
 
     #[test]
     fn page_tokens_keep_their_released_text() {
-        let request = v1::ListCustomersRequest {
-            workspace: "default".into(),
-            ..Default::default()
-        };
+        let request =
+            v1::ListCustomersRequest { workspace: "default".into(), ..Default::default() };
         let search = Search::new(&request).unwrap();
         let text = "4fb1b99e534a7b1d.51becc81d6e0209f";
         let walk = |token| Walk::new(&CallContext::internal(), &search.subject, token).unwrap();

@@ -49,10 +49,7 @@ sojourn_node_runtime::page_token! {
 }
 
 fn place(message: &MessageRecord) -> (u64, u64) {
-    (
-        message.created_at.cast_unsigned(),
-        xxh3_64(message.id.as_bytes()),
-    )
+    (message.created_at.cast_unsigned(), xxh3_64(message.id.as_bytes()))
 }
 
 fn matches(message: &MessageRecord, only: MessageStatus) -> bool {
@@ -79,10 +76,7 @@ fn without_email(execution: v1::Execution) -> MessageRecord {
             (MessageStatus::Skipped, "merged with another recipient")
         }
         v1::Status::Stopped => (MessageStatus::Skipped, "the execution was stopped"),
-        _ => (
-            MessageStatus::Unspecified,
-            "the history has no record of this email",
-        ),
+        _ => (MessageStatus::Unspecified, "the history has no record of this email"),
     };
     MessageRecord {
         status: status.into(),
@@ -90,9 +84,7 @@ fn without_email(execution: v1::Execution) -> MessageRecord {
         class: MessageClass::Broadcast.word().to_owned(),
         channel: EMAIL.to_owned(),
         created_at: execution.started_at,
-        skipped_at: execution
-            .ended_at
-            .filter(|_| status == MessageStatus::Skipped),
+        skipped_at: execution.ended_at.filter(|_| status == MessageStatus::Skipped),
         customer: execution.customer,
         execution: execution.id,
         journey: execution.journey,
@@ -109,10 +101,7 @@ impl MessagesService {
     ) -> Result<v1::ListMessagesResponse, Status> {
         let (space, size) = (workspace(&request.workspace)?, page_of(request.page_size)?);
         if request.customer.is_some() != request.broadcast.is_empty() {
-            return Err(invalid_field(
-                "customer",
-                "expected either a customer or a broadcast",
-            ));
+            return Err(invalid_field("customer", "expected either a customer or a broadcast"));
         }
         if request.customer.is_none() {
             return Box::pin(self.recipients(&call, space, &request, size)).await;
@@ -134,15 +123,9 @@ impl MessagesService {
             matches(one, request.only()) && from.is_none_or(|from| place(one) <= from)
         });
         messages.sort_by_key(|one| std::cmp::Reverse(place(one)));
-        let next = messages
-            .get(size)
-            .map(place)
-            .map(|(created_at, id)| Token { created_at, id });
+        let next = messages.get(size).map(place).map(|(created_at, id)| Token { created_at, id });
         messages.truncate(size);
-        Ok(v1::ListMessagesResponse {
-            messages,
-            next_page_token: next.encode(),
-        })
+        Ok(v1::ListMessagesResponse { messages, next_page_token: next.encode() })
     }
 
     async fn messages(
@@ -175,9 +158,8 @@ impl MessagesService {
             );
             return Err(with_reason(Code::NotFound, "not_found", text));
         };
-        if let Some(part) = LEFT_OUT
-            .iter()
-            .position(|(prefix, _)| request.page_token.starts_with(prefix))
+        if let Some(part) =
+            LEFT_OUT.iter().position(|(prefix, _)| request.page_token.starts_with(prefix))
         {
             return self.left_out(call, broadcast, request, part).await;
         }
@@ -186,10 +168,7 @@ impl MessagesService {
             .get(broadcast.batch)
             .is_some_and(|batch| batch.total.is_some() && !batch.results_dropped);
         let continues = has_results
-            && matches!(
-                request.only(),
-                MessageStatus::Unspecified | MessageStatus::Skipped
-            );
+            && matches!(request.only(), MessageStatus::Unspecified | MessageStatus::Skipped);
         let entered = v1::ListExecutionsRequest {
             workspace: space.to_owned(),
             journey: journey_name(name),
@@ -232,19 +211,10 @@ impl MessagesService {
             page_token: request.page_token[prefix.len()..].to_owned(),
         };
         let here = || read::results(&self.batches, call, &wanted);
-        let page = at_catalog_owner(
-            &self.api,
-            call,
-            rpc::batches::ListResults,
-            None,
-            &wanted,
-            here,
-        )
-        .await?;
-        let members = page
-            .results
-            .into_iter()
-            .filter(|one| one.customer.is_some());
+        let page =
+            at_catalog_owner(&self.api, call, rpc::batches::ListResults, None, &wanted, here)
+                .await?;
+        let members = page.results.into_iter().filter(|one| one.customer.is_some());
         let messages = members.map(|member| MessageRecord {
             status: MessageStatus::Skipped.into(),
             reason: match outcome {
@@ -263,9 +233,7 @@ impl MessagesService {
         let reads = stream::iter(Vec::from_iter(messages)).map(|listed| async move {
             let key = identifier_from(listed.customer.clone().unwrap_or_default());
             let all = Box::pin(self.messages(call, &broadcast.workspace, &key)).await?;
-            let own = all
-                .into_iter()
-                .find(|one| one.id == left_out_id(broadcast, &key));
+            let own = all.into_iter().find(|one| one.id == left_out_id(broadcast, &key));
             Ok::<_, Status>(own.unwrap_or(listed))
         });
         Ok(v1::ListMessagesResponse {

@@ -39,10 +39,7 @@ fn shown(
     let mut customer = customer_to(api, &known.workspace, &record.customer);
     archived::read_times(known, &mut customer.runs).map_err(|e| unreadable(&e))?;
     Ok(v1::GetCustomerResponse {
-        email_check: customer
-            .consent
-            .as_ref()
-            .and_then(|_| email_check(api, known)),
+        email_check: customer.consent.as_ref().and_then(|_| email_check(api, known)),
         position: Some(seen.position),
         age_ms: seen.age_ms,
         audiences: membership::all_to_proto(&index, &current),
@@ -94,17 +91,10 @@ pub(crate) fn customer_to(
     };
     let mut runs = archived::runs(api.catalog.newest().workspace_or_empty(workspace), customer);
     runs.extend(customer.runs.iter().map(run));
-    let waiting = customer
-        .awaited_journeys()
-        .into_iter()
-        .filter_map(|journey| {
-            let since = customer
-                .waiting_for(&journey)
-                .find(|w| w.entry.is_some())?
-                .at
-                .0;
-            Some(v1::WaitingEntry { journey, since })
-        });
+    let waiting = customer.awaited_journeys().into_iter().filter_map(|journey| {
+        let since = customer.waiting_for(&journey).find(|w| w.entry.is_some())?.at.0;
+        Some(v1::WaitingEntry { journey, since })
+    });
     v1::GetCustomerResponse {
         waiting_entries: waiting.collect(),
         identifiers: customer.identifiers.iter().map(identifier_to).collect(),

@@ -12,10 +12,7 @@ pub(crate) fn register(registry: &mut Registry<'_>, batches: &BatchesService) {
         List => CustomersService::list, Receiver, ExecutionsRead;
         Get => CustomersService::get, Receiver, ExecutionsRead;
     });
-    let messages = MessagesService {
-        api: registry.api.clone(),
-        batches: batches.clone(),
-    };
+    let messages = MessagesService { api: registry.api.clone(), batches: batches.clone() };
     rpcs!(registry, messages => customers {
         ListMessages => MessagesService::list, Receiver, ExecutionsRead, needs MessageRecords, limit SMALL_MESSAGE_BYTES;
     });

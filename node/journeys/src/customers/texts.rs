@@ -28,10 +28,7 @@ pub(crate) struct Entry {
 impl Entry {
     pub fn new(workspace: &str, customer: &Customer) -> Entry {
         let own = customer.identifiers.iter().map(|one| fold(&one.value));
-        let attributes = customer
-            .attributes
-            .values()
-            .map(|one| fold(&one.value.to_text()));
+        let attributes = customer.attributes.values().map(|one| fold(&one.value.to_text()));
         let mut values = Vec::from_iter(own.chain(attributes)).join("\n");
         let is_abridged = values.len() > INDEXED_BYTES;
         if is_abridged {
@@ -98,8 +95,7 @@ impl Column {
     fn copy_rows(&mut self, from: &Column, rows: Range<usize>) {
         let (start, end) = (from.start(rows.start), from.start(rows.end));
         let offset = self.buffer.len() as u32;
-        self.buffer
-            .push_str(&from.buffer[start as usize..end as usize]);
+        self.buffer.push_str(&from.buffer[start as usize..end as usize]);
         let ends = from.ends[rows].iter();
         self.ends.extend(ends.map(|end| end - start + offset));
     }
@@ -199,10 +195,8 @@ impl Block for TextBlock {
 
     fn copy_rows(&mut self, from: &TextBlock, rows: Range<usize>) {
         self.hashes.extend_from_slice(&from.hashes[rows.clone()]);
-        self.workspaces
-            .extend_from_slice(&from.workspaces[rows.clone()]);
-        self.abridged
-            .extend_from_slice(&from.abridged[rows.clone()]);
+        self.workspaces.extend_from_slice(&from.workspaces[rows.clone()]);
+        self.abridged.extend_from_slice(&from.abridged[rows.clone()]);
         self.identifiers.copy_rows(&from.identifiers, rows.clone());
         self.values.copy_rows(&from.values, rows.clone());
         self.fingerprints.copy_rows(&from.fingerprints, rows);
@@ -228,9 +222,7 @@ pub(crate) fn of<'a>(
     bucket: &'a Bucket,
     workspace: &'a str,
 ) -> impl Iterator<Item = &'a CustomerState> {
-    bucket
-        .iter()
-        .filter(move |state| state.workspace == workspace && is_customer(state))
+    bucket.iter().filter(move |state| state.workspace == workspace && is_customer(state))
 }
 
 /// Whether a record has been neither merged into another nor erased.

@@ -34,11 +34,9 @@ impl Order {
         let Some(request) = request else {
             return Err(errors::invalid_field("command", "it is missing"));
         };
-        for (field, text, least) in [
-            ("id", &request.id, 1),
-            ("actor", &request.actor, 1),
-            ("reason", &request.reason, 1),
-        ] {
+        for (field, text, least) in
+            [("id", &request.id, 1), ("actor", &request.actor, 1), ("reason", &request.reason, 1)]
+        {
             let most = if field == "id" { 128 } else { TEXT_BYTES };
             if text.len() < least || text.len() > most {
                 return Err(errors::invalid_field(
@@ -79,9 +77,7 @@ impl ExecutionsService {
         let attempt = |call: CallContext, hash| async move {
             let here = |shard| self.command_here(shard, &call, order);
             let (owners, shard) = (&self.api.owners, self.api.shards.of(hash));
-            owners
-                .at_owner(&call, Kind::Change, shard, request, here, method)
-                .await
+            owners.at_owner(&call, Kind::Change, shard, request, here, method).await
         };
         let mut response = follow(call, order.target.hash, attempt).await?;
         if response.execution.is_none() && !call.forwarded {
@@ -114,10 +110,7 @@ impl ExecutionsService {
                 let first = first.map_err(|e| unreadable(&e))?.ok_or(status)?;
                 return Ok(v1::CommandResponse {
                     execution: None,
-                    position: Some(v1::Position {
-                        shard: shard.number.into(),
-                        index: first.index,
-                    }),
+                    position: Some(v1::Position { shard: shard.number.into(), index: first.index }),
                     duplicate: true,
                     content_differs: first.content != order.content,
                     outdated: false,

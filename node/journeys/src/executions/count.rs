@@ -36,10 +36,7 @@ pub(crate) async fn count(
     };
     let (parts, missing_shards) =
         every_shard(api, call, request, here, rpc::executions::Count).await?;
-    let mut all = v1::CountExecutionsResponse {
-        missing_shards,
-        ..Default::default()
-    };
+    let mut all = v1::CountExecutionsResponse { missing_shards, ..Default::default() };
     for part in &parts {
         all.count += part.count;
         all.at_least |= part.at_least;
@@ -81,10 +78,8 @@ pub(crate) fn median(stage: &v1::StageCount) -> f64 {
 }
 
 fn of_shard(found: &Selection<'_>, by_stage: bool) -> v1::CountExecutionsResponse {
-    let mut response = v1::CountExecutionsResponse {
-        at_least: found.is_partial,
-        ..Default::default()
-    };
+    let mut response =
+        v1::CountExecutionsResponse { at_least: found.is_partial, ..Default::default() };
     if !by_stage {
         found.each(|_| response.count += 1);
         return response;

@@ -29,10 +29,7 @@ pub(crate) struct Filter {
 
 impl Filter {
     /// Selects the executions of all workspaces. A request cannot, because its workspace is never empty.
-    pub const EVERYTHING: Filter = Filter {
-        workspace: String::new(),
-        parts: Vec::new(),
-    };
+    pub const EVERYTHING: Filter = Filter { workspace: String::new(), parts: Vec::new() };
 
     /// Selects the active and held executions of all workspaces.
     pub fn running() -> Filter {
@@ -83,10 +80,7 @@ impl Filter {
             wire: v1::ExecutionFilter {
                 journeys: given(request.journey),
                 stages: given(request.stage),
-                versions: Some(request.version)
-                    .filter(|v| *v > 0)
-                    .into_iter()
-                    .collect(),
+                versions: Some(request.version).filter(|v| *v > 0).into_iter().collect(),
                 incident: request.incident,
                 overdue: request.overdue,
                 stalled: request.stalled,
@@ -279,9 +273,7 @@ async fn condition(text: String) -> Result<Expression, Status> {
         ));
     }
     if let Some(name) = parsed.names_alone().first() {
-        return Err(wrong(format!(
-            "unknown name {name}; did you mean vars.{name}?"
-        )));
+        return Err(wrong(format!("unknown name {name}; did you mean vars.{name}?")));
     }
     Ok(parsed)
 }

@@ -74,11 +74,7 @@ pub(super) async fn timeline(
     };
     let pages: Vec<_> = records.iter().map(page_of).collect();
     let (mut sources, mut position) = (Vec::new(), None);
-    for (index, (hash, page)) in futures::future::join_all(pages)
-        .await
-        .into_iter()
-        .enumerate()
-    {
+    for (index, (hash, page)) in futures::future::join_all(pages).await.into_iter().enumerate() {
         let page = match page {
             Err(status) if index > 0 && status.code() == Code::NotFound => continue,
             page => page?,
@@ -92,14 +88,9 @@ pub(super) async fn timeline(
     }
     let entries = merge(&mut sources, &mut tokens, asked.page, request.newest_first);
     let has_more = sources.iter().any(|s| s.has_more || !s.entries.is_empty());
-    let positions = tokens.into_iter().map(|(hash, token)| RecordToken {
-        hash: Hex(hash),
-        token,
-    });
-    let next = has_more.then(|| Token {
-        filter: Hex(asked.filter),
-        records: List(positions.collect()),
-    });
+    let positions = tokens.into_iter().map(|(hash, token)| RecordToken { hash: Hex(hash), token });
+    let next =
+        has_more.then(|| Token { filter: Hex(asked.filter), records: List(positions.collect()) });
     Ok(v1::TimelineResponse {
         entries,
         next_page_token: next.encode(),
@@ -116,19 +107,11 @@ async fn records(
     asked: &Asked,
 ) -> Result<(String, Vec<Identifier>), Status> {
     let workspace = &asked.target.workspace;
-    if let Some(named) = asked
-        .target
-        .customer
-        .as_ref()
-        .filter(|_| asked.whole_customer)
-    {
+    if let Some(named) = asked.target.customer.as_ref().filter(|_| asked.whole_customer) {
         let customer = customer_or_empty(&service.api, &call, workspace, &named.key).await?;
         return Ok((String::new(), customer.owned().cloned().collect()));
     }
-    let get = v1::GetExecutionRequest {
-        execution: request.execution.clone(),
-        options: None,
-    };
+    let get = v1::GetExecutionRequest { execution: request.execution.clone(), options: None };
     let execution = service.get(call, get).await?.execution.unwrap_or_default();
     let home = identifier("execution.customer", execution.customer)?;
     let customer = customer_or_empty(&service.api, &call, workspace, &home).await?;
@@ -166,11 +149,7 @@ fn merge(
         let heads = sources.iter().enumerate().filter_map(|(index, source)| {
             Some((source.entries.front()?.0.at, std::cmp::Reverse(index)))
         });
-        let next = if newest_first {
-            heads.max()
-        } else {
-            heads.min()
-        };
+        let next = if newest_first { heads.max() } else { heads.min() };
         let Some(source) = next.map(|(_, index)| &mut sources[index.0]) else {
             break;
         };
@@ -192,12 +171,7 @@ pub(crate) async fn all_entries(
     limit: usize,
 ) -> Result<Vec<v1::TimelineEntry>, Status> {
     // The records are on other shards than the one that this call may have been forwarded to.
-    let call = CallContext {
-        forwarded: false,
-        shard: None,
-        record: None,
-        ..*call
-    };
+    let call = CallContext { forwarded: false, shard: None, record: None, ..*call };
     let mut all = Vec::new();
     for record in records.iter().rev() {
         let (mut request, before) = (of_record(workspace, record, ""), all.len());
@@ -221,10 +195,7 @@ mod tests {
 
     #[test]
     fn page_tokens_keep_their_released_text() {
-        let record = |hash, token: &str| RecordToken {
-            hash: Hex(hash),
-            token: token.to_owned(),
-        };
+        let record = |hash, token: &str| RecordToken { hash: Hex(hash), token: token.to_owned() };
         let token = Token {
             filter: Hex(0xa77209e86912db15),
             records: List(vec![

@@ -72,11 +72,8 @@ pub async fn list(
     call: &CallContext,
 ) -> Result<v1::ListExecutionsResponse, Status> {
     let page = page_of(request.page_size)?;
-    let bare = v1::ListExecutionsRequest {
-        page_size: 0,
-        page_token: String::new(),
-        ..request.clone()
-    };
+    let bare =
+        v1::ListExecutionsRequest { page_size: 0, page_token: String::new(), ..request.clone() };
     let filter_hash = xxhash_rust::xxh3::xxh3_64(&bare.encode_to_vec());
     require_level(api, request.filter.as_ref())?;
     require_audiences(api, &request.workspace, request.filter.as_ref())?;
@@ -101,11 +98,7 @@ pub async fn list(
     let (mut executions, mut bytes) = (Vec::new(), 0);
     for number in call.shards(first, api.shards.count()) {
         let (from, room) = (after.take(), page - executions.len());
-        let at = move |after| Token {
-            shard: number,
-            after,
-            filter: filter_hash,
-        };
+        let at = move |after| Token { shard: number, after, filter: filter_hash };
         if number != first && Instant::now() >= until {
             // Time is up, so the next page starts with this shard.
             return Ok(v1::ListExecutionsResponse {
@@ -136,10 +129,7 @@ pub async fn list(
             ..bare.clone()
         };
         let call = &call.of_shard(number);
-        let part = api
-            .owners
-            .read(call, number, &part, None, here, rpc::executions::List)
-            .await?;
+        let part = api.owners.read(call, number, &part, None, here, rpc::executions::List).await?;
         bytes += bytes_of(&part.executions);
         if !executions.is_empty() && bytes > limits::PAGE_BYTES {
             // The next page reads this shard again.
@@ -158,10 +148,7 @@ pub async fn list(
             });
         }
     }
-    Ok(v1::ListExecutionsResponse {
-        executions,
-        ..Default::default()
-    })
+    Ok(v1::ListExecutionsResponse { executions, ..Default::default() })
 }
 
 /// The approximate encoded size of these executions.
@@ -206,13 +193,7 @@ pub(crate) fn walk(
     until: Instant,
     mut each: impl FnMut(ListPosition, &Execution) -> bool,
 ) -> Result<Option<ListPosition>, ReadError> {
-    walk_to(
-        shard,
-        filter,
-        (after, u64::MAX),
-        Some(until),
-        &mut |_, place, e| each(place, e),
-    )
+    walk_to(shard, filter, (after, u64::MAX), Some(until), &mut |_, place, e| each(place, e))
 }
 
 /// Visits all matching executions of the customers with these hashes, each with its workspace.
@@ -312,11 +293,7 @@ fn unindexed(
     let mut found = Vec::new();
     let own = customer.customer.runs.iter().filter(|r| r.origin.is_none());
     for run in own.filter(|r| !r.is_active()) {
-        let run = Wanted {
-            journey: &run.journey,
-            instance: run.instance.as_deref(),
-            run: run.run,
-        };
+        let run = Wanted { journey: &run.journey, instance: run.instance.as_deref(), run: run.run };
         if is_missing(&(hash, slot_hash(run.journey, run.instance), run.run)) {
             found.extend(read::execution(shard, customer, hash, &run)?);
         }

@@ -55,17 +55,9 @@ fn why(found: &Found) -> Result<v1::WhyResponse, Status> {
         let before = read::signals_before(shard, customer, found.hash, &found.execution);
         why = explain(&before.map_err(|e| unreadable(&e))?);
     }
-    let mut response = why_to(
-        &found.workspace,
-        &found.execution,
-        found.journey_state(),
-        &why,
-    );
+    let mut response = why_to(&found.workspace, &found.execution, found.journey_state(), &why);
     if found.execution.is_ended() {
-        let (journey, instance) = (
-            &found.execution.journey,
-            found.execution.instance.as_deref(),
-        );
+        let (journey, instance) = (&found.execution.journey, found.execution.instance.as_deref());
         let refusal =
             refusal::reasons(&found.shard, found.hash, &found.customer, journey, instance);
         response.refused_entry = refusal.map_err(|e| unreadable(&e))?.unwrap_or_default();
@@ -165,17 +157,10 @@ impl ExecutionsService {
     ) -> Result<v1::CommandResponse, Status> {
         let (to, run_actions) = (request.to.clone(), request.run_actions);
         if to.is_empty() {
-            return Err(errors::invalid_field(
-                "to",
-                "it is missing: expected the name of a stage",
-            ));
+            return Err(errors::invalid_field("to", "it is missing: expected the name of a stage"));
         }
-        let order = Order::of(
-            request.command.clone(),
-            CommandKind::Override { to, run_actions },
-        )?;
-        self.command(&call, &order, &request, rpc::executions::Override)
-            .await
+        let order = Order::of(request.command.clone(), CommandKind::Override { to, run_actions })?;
+        self.command(&call, &order, &request, rpc::executions::Override).await
     }
 
     pub(crate) async fn hold(
@@ -184,8 +169,7 @@ impl ExecutionsService {
         request: v1::CommandRequest,
     ) -> Result<v1::CommandResponse, Status> {
         let order = Order::of(Some(request.clone()), CommandKind::Hold)?;
-        self.command(&call, &order, &request, rpc::executions::Hold)
-            .await
+        self.command(&call, &order, &request, rpc::executions::Hold).await
     }
 
     pub(crate) async fn resume(
@@ -194,8 +178,7 @@ impl ExecutionsService {
         request: v1::CommandRequest,
     ) -> Result<v1::CommandResponse, Status> {
         let order = Order::of(Some(request.clone()), CommandKind::Resume)?;
-        self.command(&call, &order, &request, rpc::executions::Resume)
-            .await
+        self.command(&call, &order, &request, rpc::executions::Resume).await
     }
 
     pub(crate) async fn stop(
@@ -205,8 +188,7 @@ impl ExecutionsService {
     ) -> Result<v1::CommandResponse, Status> {
         let outcome = request.outcome.clone();
         let order = Order::of(request.command.clone(), CommandKind::Stop { outcome })?;
-        self.command(&call, &order, &request, rpc::executions::Stop)
-            .await
+        self.command(&call, &order, &request, rpc::executions::Stop).await
     }
 
     pub(crate) async fn retry_action(
@@ -215,12 +197,9 @@ impl ExecutionsService {
         request: v1::RetryActionRequest,
     ) -> Result<v1::CommandResponse, Status> {
         let (action, new_key) = (request.action, request.new_key);
-        let order = Order::of(
-            request.command.clone(),
-            CommandKind::RetryAction { action, new_key },
-        )?;
-        self.command(&call, &order, &request, rpc::executions::RetryAction)
-            .await
+        let order =
+            Order::of(request.command.clone(), CommandKind::RetryAction { action, new_key })?;
+        self.command(&call, &order, &request, rpc::executions::RetryAction).await
     }
 
     pub(crate) async fn skip_action(
@@ -230,8 +209,7 @@ impl ExecutionsService {
     ) -> Result<v1::CommandResponse, Status> {
         let action = request.action;
         let order = Order::of(request.command.clone(), CommandKind::SkipAction { action })?;
-        self.command(&call, &order, &request, rpc::executions::SkipAction)
-            .await
+        self.command(&call, &order, &request, rpc::executions::SkipAction).await
     }
 
     pub(crate) async fn clear_incident(
@@ -240,8 +218,7 @@ impl ExecutionsService {
         request: v1::CommandRequest,
     ) -> Result<v1::CommandResponse, Status> {
         let order = Order::of(Some(request.clone()), CommandKind::ClearIncident)?;
-        self.command(&call, &order, &request, rpc::executions::ClearIncident)
-            .await
+        self.command(&call, &order, &request, rpc::executions::ClearIncident).await
     }
 
     pub(crate) async fn get_receipt(

@@ -91,16 +91,10 @@ pub(crate) async fn ordered(
     (page, filter_hash): (usize, u64),
 ) -> Result<v1::ListExecutionsResponse, Status> {
     let (empty_pages, token) = split_token(&request.page_token);
-    let request = &v1::ListExecutionsRequest {
-        page_token: token.to_owned(),
-        ..request.clone()
-    };
+    let request = &v1::ListExecutionsRequest { page_token: token.to_owned(), ..request.clone() };
     let token = page_token::read_if(&request.page_token, |t: &Token| t.filter == filter_hash)?;
-    let after = token.map(|token| Rank {
-        without: token.without,
-        time: token.time,
-        place: token.place,
-    });
+    let after =
+        token.map(|token| Rank { without: token.without, time: token.time, place: token.place });
     // Once this node's shards have a page between them, the rest need to read only executions that can displace those.
     let best = Arc::new(Mutex::new(Vec::<Rank>::new()));
     let here = |shard: Arc<Shard>, until| {
@@ -206,9 +200,8 @@ fn first(
     let (mut first, mut after) = (BTreeMap::new(), after);
     while first.len() < room {
         let wanted = room - first.len() + SPARE;
-        let ranked = select(shard, filter, until, |found| {
-            lowest(found, order, (after, cutoff), wanted)
-        });
+        let ranked =
+            select(shard, filter, until, |found| lowest(found, order, (after, cutoff), wanted));
         let mut ranked = ranked?.ok_or_else(|| unfinished(shard, filter))?;
         after = ranked.iter().map(|(rank, _)| *rank).max();
         ranked.sort_unstable_by_key(|(rank, hash)| (*hash, *rank));

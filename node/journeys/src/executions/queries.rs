@@ -63,14 +63,9 @@ pub(super) async fn list(
     let mut page = list::list(api, request, &call).await?;
     if !reached.is_empty() {
         // The filter also matches other customers whose signals have carried one of these keys.
-        let keys = Vec::from_iter(
-            reached
-                .iter()
-                .flat_map(|customer| customer.owned())
-                .map(identifier_to),
-        );
-        page.executions
-            .retain(|e| e.customer.as_ref().is_some_and(|key| keys.contains(key)));
+        let keys =
+            Vec::from_iter(reached.iter().flat_map(|customer| customer.owned()).map(identifier_to));
+        page.executions.retain(|e| e.customer.as_ref().is_some_and(|key| keys.contains(key)));
     }
     page.warnings = warnings;
     Ok(page)
@@ -132,10 +127,7 @@ pub async fn reached_by(
 ) -> Result<Vec<Customer>, Status> {
     if sent.len() > SIGNAL_IDENTIFIERS {
         let why = format!("expected at most {SIGNAL_IDENTIFIERS} identifiers");
-        return Err(errors::invalid_field(
-            &format!("{field}[{SIGNAL_IDENTIFIERS}]"),
-            why,
-        ));
+        return Err(errors::invalid_field(&format!("{field}[{SIGNAL_IDENTIFIERS}]"), why));
     }
     let sent = identifiers(field, sent)?;
     let Some(first) = sent.first() else {
@@ -156,11 +148,8 @@ pub async fn reached_by(
             continue;
         }
         let theirs = customer_or_empty(api, call, workspace, connecting).await?;
-        if reached.iter().all(|ours| {
-            settings
-                .conflict(ours, &theirs, &route, connecting)
-                .is_none()
-        }) {
+        if reached.iter().all(|ours| settings.conflict(ours, &theirs, &route, connecting).is_none())
+        {
             reached.push(theirs);
         }
     }

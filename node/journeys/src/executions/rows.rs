@@ -46,9 +46,7 @@ pub(crate) fn read(
     hashes: RangeInclusive<u64>,
     to: &mut Vec<(u64, Entry)>,
 ) -> Result<(), ReadError> {
-    walk_between(shard, filter, hashes, |workspace, place, e| {
-        to.push(entry(workspace, place, e))
-    })
+    walk_between(shard, filter, hashes, |workspace, place, e| to.push(entry(workspace, place, e)))
 }
 
 impl Block for Executions {
@@ -148,12 +146,7 @@ impl Selection<'_> {
             for (number, standing) in block.standings.iter().enumerate() {
                 let (standing, times) = (*standing as usize, &block.times[number]);
                 if is_wanted[standing] && (!has_times || self.filter.times(times)) {
-                    visit(Row {
-                        block,
-                        number,
-                        standing,
-                        times,
-                    });
+                    visit(Row { block, number, standing, times });
                 }
             }
         }

@@ -42,7 +42,9 @@ impl Found {
         let view = self.shard.view();
         let workspace = view.workspace(&self.workspace);
         workspace.and_then(|w| w.version(journey, version)).ok_or_else(|| {
-            let text = format!("version {version} of journey {journey} cannot be compiled by this build of Sojourn");
+            let text = format!(
+                "version {version} of journey {journey} cannot be compiled by this build of Sojourn"
+            );
             with_reason(Code::FailedPrecondition, "no_version", text)
         })
     }
@@ -123,8 +125,7 @@ pub fn target(reference: Option<v1::ExecutionRef>) -> Result<Target, Status> {
     }
     if !r.id.is_empty() {
         let id: ExecutionId =
-            r.id.parse()
-                .map_err(|e: String| errors::invalid_field("execution.id", e))?;
+            r.id.parse().map_err(|e: String| errors::invalid_field("execution.id", e))?;
         return Ok(Target {
             workspace: space,
             hash: id.customer,
@@ -136,11 +137,7 @@ pub fn target(reference: Option<v1::ExecutionRef>) -> Result<Target, Status> {
         });
     }
     let key = identifier("execution.customer", r.customer)?;
-    Ok(Target {
-        journey: r.journey,
-        instance: r.instance,
-        ..Target::of_customer(&space, key)
-    })
+    Ok(Target { journey: r.journey, instance: r.instance, ..Target::of_customer(&space, key) })
 }
 
 impl Target {
@@ -240,11 +237,7 @@ impl Target {
                     let Some((journey, instance, run)) = self.latest(customer) else {
                         continue;
                     };
-                    let wanted = Wanted {
-                        journey: &journey,
-                        instance: instance.as_deref(),
-                        run,
-                    };
+                    let wanted = Wanted { journey: &journey, instance: instance.as_deref(), run };
                     read::execution(shard, customer, self.hash, &wanted)?
                 }
             };
@@ -281,17 +274,12 @@ impl Target {
             (None, Some(c)) if self.journey.is_empty() => {
                 format!("customer {} has no execution", c.key)
             }
-            (None, Some(c)) => format!(
-                "customer {} has no execution of journey {}",
-                c.key, self.journey
-            ),
+            (None, Some(c)) => {
+                format!("customer {} has no execution of journey {}", c.key, self.journey)
+            }
             (None, None) => "no such execution".into(),
         };
-        with_reason(
-            Code::NotFound,
-            "not_found",
-            format!("{what} in workspace {}", self.workspace),
-        )
+        with_reason(Code::NotFound, "not_found", format!("{what} in workspace {}", self.workspace))
     }
 }
 
@@ -332,9 +320,7 @@ pub async fn read_target<R: Rpc<Shape = Unary>>(
             reading(move || read(shard, seen, &target))
         };
         let shard = api.shards.of(hash);
-        api.owners
-            .read(&call, shard, request, options, here, method)
-            .await
+        api.owners.read(&call, shard, request, options, here, method).await
     };
     follow(call, target.hash, attempt).await
 }

@@ -73,18 +73,10 @@ impl Asked {
             })?);
         }
         let target = target(request.execution.clone())?;
-        let record = request
-            .record
-            .clone()
-            .map(|key| identifier("record", Some(key)));
-        let record = record
-            .transpose()?
-            .map(|key| CustomerKey::new(&target.workspace, key));
+        let record = request.record.clone().map(|key| identifier("record", Some(key)));
+        let record = record.transpose()?.map(|key| CustomerKey::new(&target.workspace, key));
         if record.is_some() && reference.id.is_empty() && !reference.journey.is_empty() {
-            return Err(errors::invalid_field(
-                "record",
-                "select the execution by its ID",
-            ));
+            return Err(errors::invalid_field("record", "select the execution by its ID"));
         }
         Ok(Asked {
             whole_customer: reference.id.is_empty() && reference.journey.is_empty(),
@@ -116,9 +108,7 @@ pub(crate) async fn read(
         reading(move || timeline(shard, &seen, &asked, after))
     };
     let (options, method) = (request.options.as_ref(), rpc::executions::Timeline);
-    api.owners
-        .read(call, api.shards.of(hash), request, options, here, method)
-        .await
+    api.owners.read(call, api.shards.of(hash), request, options, here, method).await
 }
 
 fn find_record(
@@ -129,10 +119,7 @@ fn find_record(
 ) -> Result<Known, Status> {
     let (bucket, _) = read::bucket(&*shard, record.hash).map_err(|e| unreadable(&e))?;
     let Some(customer) = customer_of(&bucket, workspace, &record.key).cloned() else {
-        let text = format!(
-            "no customer {} is known in workspace {workspace}",
-            record.key
-        );
+        let text = format!("no customer {} is known in workspace {workspace}", record.key);
         return Err(errors::with_reason(Code::NotFound, "not_found", text));
     };
     Ok(Known {
@@ -153,10 +140,7 @@ fn timeline(
 ) -> Result<v1::TimelineResponse, Status> {
     let (page, filter, target) = (asked.page, asked.filter, &asked.target);
     let (found, only) = match &asked.record {
-        Some(record) => (
-            find_record(shard, seen, record, &target.workspace)?,
-            target.id,
-        ),
+        Some(record) => (find_record(shard, seen, record, &target.workspace)?, target.id),
         None if asked.whole_customer => (find_customer(shard, seen, target)?, None),
         None => {
             let found = find(shard, seen, target)?;
@@ -308,10 +292,7 @@ pub fn entry(
         })
         .collect();
     v1::TimelineEntry {
-        position: Some(v1::Position {
-            shard: shard.into(),
-            index,
-        }),
+        position: Some(v1::Position { shard: shard.into(), index }),
         decision: decision.id.to_string(),
         at: decision.at.0,
         occurred: decision.occurred.0,
@@ -350,11 +331,7 @@ mod tests {
 
     #[test]
     fn page_tokens_keep_their_released_text() {
-        let token = Token {
-            filter: Hex(0xa77209e86912db15),
-            index: 5,
-            sub: 0,
-        };
+        let token = Token { filter: Hex(0xa77209e86912db15), index: 5, sub: 0 };
         page_token::assert_text(token, "a77209e86912db15.5.0");
     }
 }

@@ -51,13 +51,7 @@ impl Filter {
         if shard.view().identity(&self.workspace).is_none() {
             return false;
         }
-        let slot = shard
-            .context
-            .state
-            .lock()
-            .buckets
-            .get(&decision.hash)
-            .cloned();
+        let slot = shard.context.state.lock().buckets.get(&decision.hash).cloned();
         let bucket = slot.and_then(|slot| slot.open().ok()?).unwrap_or_default();
         let record = customer_of(&bucket, &self.workspace, &decision.customer);
         record.is_some_and(|record| record.customer.owns(watched))
@@ -97,10 +91,7 @@ pub(super) async fn watch(
     };
     let execution = match request.execution.as_str() {
         "" => None,
-        id => Some(
-            id.parse()
-                .map_err(|e: String| errors::invalid_field("execution", e))?,
-        ),
+        id => Some(id.parse().map_err(|e: String| errors::invalid_field("execution", e))?),
     };
     let filter = Filter {
         workspace: workspace(&request.workspace)?.to_owned(),
@@ -108,11 +99,7 @@ pub(super) async fn watch(
         customer,
         execution,
     };
-    let room = if call.forwarded {
-        &service.forwarded
-    } else {
-        &api.watches
-    };
+    let room = if call.forwarded { &service.forwarded } else { &api.watches };
     let Ok(place) = room.clone().try_acquire_owned() else {
         return Err(errors::overloaded("overloaded_watches", WATCH_AGAIN));
     };
@@ -122,14 +109,8 @@ pub(super) async fn watch(
         Some(_) => Vec::new(),
         None => (0..api.shards.count()).collect(),
     };
-    let watch = Arc::new(Watch {
-        api: api.clone(),
-        filter,
-        request,
-        call: *call,
-        _place: place,
-        tx,
-    });
+    let watch =
+        Arc::new(Watch { api: api.clone(), filter, request, call: *call, _place: place, tx });
     for shard in shards {
         // The task ends when the stream is dropped, which closes its sender.
         tokio::spawn(watch.clone().follow(shard));
@@ -141,14 +122,9 @@ pub(super) async fn watch(
     );
     let closing = api.closing.clone();
     let last = std::iter::once_with(move || {
-        closing
-            .is_cancelled()
-            .then(|| Err(Status::unavailable("this node is stopping")))
+        closing.is_cancelled().then(|| Err(Status::unavailable("this node is stopping")))
     });
-    Ok(Box::pin(futures::StreamExt::chain(
-        open,
-        futures::stream::iter(last.flatten()),
-    )))
+    Ok(Box::pin(futures::StreamExt::chain(open, futures::stream::iter(last.flatten()))))
 }
 
 struct Watch {
@@ -213,10 +189,8 @@ impl Watch {
 
     async fn local(&self, shard: &Shard, first: bool) -> Ended {
         let mut seen = shard.machine.watchers.subscribe();
-        let started = v1::Position {
-            shard: shard.number.into(),
-            index: shard.context.state.lock().applied,
-        };
+        let started =
+            v1::Position { shard: shard.number.into(), index: shard.context.state.lock().applied };
         if !self.begin(started, first).await {
             return Ended::Unwanted;
         }

@@ -27,10 +27,8 @@ impl ExecutionsService {
         mut request: v1::CountByWeekRequest,
     ) -> Result<CountByWeekResponse, Status> {
         let api = &*self.api;
-        let selected = v1::ExecutionFilter {
-            journeys: request.journeys.clone(),
-            ..Default::default()
-        };
+        let selected =
+            v1::ExecutionFilter { journeys: request.journeys.clone(), ..Default::default() };
         let filter = Arc::new(Filter::of(&request.workspace, Some(selected)).await?);
         // Every shard must use the same weeks.
         request.at.get_or_insert(clock::wall().0);
@@ -47,9 +45,7 @@ impl ExecutionsService {
         let here = |shard: Arc<Shard>, until| {
             let (filter, counts) = (filter.clone(), all.clone());
             reading(move || {
-                select(&shard, &filter, until, |found| {
-                    count(counts, found, by_event_time)
-                })
+                select(&shard, &filter, until, |found| count(counts, found, by_event_time))
             })
         };
         let method = rpc::executions::CountByWeek;

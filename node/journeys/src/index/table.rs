@@ -33,10 +33,7 @@ pub(crate) struct Table<B: Block> {
 
 impl<B: Block> Default for Table<B> {
     fn default() -> Table<B> {
-        Table {
-            blocks: Vec::new(),
-            shared: B::Shared::default(),
-        }
+        Table { blocks: Vec::new(), shared: B::Shared::default() }
     }
 }
 
@@ -129,9 +126,7 @@ mod tests {
             let changed: BTreeMap<u64, u64> = changed.collect();
             counts.extend(changed.clone());
             let hashes = Vec::from_iter(changed.keys().copied());
-            let entries = changed
-                .iter()
-                .flat_map(|(hash, n)| (0..*n).map(|_| (*hash, ())));
+            let entries = changed.iter().flat_map(|(hash, n)| (0..*n).map(|_| (*hash, ())));
             table.replace(&hashes, entries.collect());
             let expected = counts.iter().flat_map(|(hash, n)| (0..*n).map(|_| *hash));
             assert_eq!(table.blocks.concat(), Vec::from_iter(expected));

@@ -46,23 +46,17 @@ impl JourneysService {
         };
         drafts::validate(&draft, "journey")?;
         if request.replace_templates {
-            call.caller.require(
-                &self.api.catalog.access(),
-                Permission::JourneysPublish,
-                space,
-            )?;
+            call.caller.require(&self.api.catalog.access(), Permission::JourneysPublish, space)?;
         }
         let journey = compile_offline(text.clone()).await?;
         let mut is_taken = false;
         let changed =
-            self.api
-                .catalog
-                .change_texts(TextKind::JourneyDraft, by, call.left(), |all| {
-                    let replaced = all.get(space, name).filter(|_| request.replace);
-                    let save = drafts::saving(all, draft, replaced.map_or(0, |old| old.revision))?;
-                    is_taken = matches!(save, Saving::Conflict);
-                    Ok(save.change())
-                });
+            self.api.catalog.change_texts(TextKind::JourneyDraft, by, call.left(), |all| {
+                let replaced = all.get(space, name).filter(|_| request.replace);
+                let save = drafts::saving(all, draft, replaced.map_or(0, |old| old.revision))?;
+                is_taken = matches!(save, Saving::Conflict);
+                Ok(save.change())
+            });
         let saved = changed.await.map_err(errors::not_changed)?;
         if is_taken {
             let text = format!(
@@ -72,10 +66,7 @@ impl JourneysService {
         }
         let templates = match &journey {
             Some(journey) => {
-                Box::pin(copy_templates::copy(
-                    &self.api, call, request, journey, &text,
-                ))
-                .await?
+                Box::pin(copy_templates::copy(&self.api, call, request, journey, &text)).await?
             }
             None => Default::default(),
         };

@@ -31,10 +31,8 @@ pub(super) async fn copy(
     let (space, by) = (workspace(&request.workspace)?, actor(&request.actor)?);
     let source = api.actions.templates(workspace(&request.from_workspace)?);
     let before = api.actions.templates(space);
-    let may_save = call
-        .caller
-        .require(&api.catalog.access(), Permission::JourneysPublish, space)
-        .is_ok();
+    let may_save =
+        call.caller.require(&api.catalog.access(), Permission::JourneysPublish, space).is_ok();
     let with_history = api.require(Feature::TemplateHistory).is_ok();
     let (mut copied, mut kept) = (Vec::new(), Vec::new());
     if may_save {
@@ -72,9 +70,7 @@ pub(super) async fn copy(
             }
             Ok(save.change())
         };
-        let changed = api
-            .catalog
-            .change_texts(TextKind::Template, by, call.left(), save);
+        let changed = api.catalog.change_texts(TextKind::Template, by, call.left(), save);
         changed.await.map_err(errors::not_changed)?;
     }
     copied.sort();
@@ -104,11 +100,7 @@ async fn copy_pictures(
             replace: request.replace_templates,
             ..Default::default()
         };
-        if !put.replace
-            && before
-                .get(space, &put.name)
-                .is_some_and(|old| old.data != put.data)
-        {
+        if !put.replace && before.get(space, &put.name).is_some_and(|old| old.data != put.data) {
             kept.push(format!("{SCHEME}{}", put.name));
             continue;
         }
@@ -116,9 +108,7 @@ async fn copy_pictures(
             pictures::saving(all, &put, space)
                 .map_err(|why| format!("the draft was saved, but {why}"))
         };
-        let changed = api
-            .catalog
-            .change_texts(TextKind::Picture, by, call.left(), save);
+        let changed = api.catalog.change_texts(TextKind::Picture, by, call.left(), save);
         changed.await.map_err(errors::not_changed)?;
     }
     Ok(kept)
@@ -133,8 +123,7 @@ fn needed<'a>(journey: &Compiled, source: &'a Library) -> Vec<&'a CatalogDraft> 
     let with_variants = |names: Vec<&str>| -> Vec<&'a CatalogDraft> {
         let defaults: BTreeSet<&str> = names.into_iter().map(|name| split_name(name).0).collect();
         let all = source.all().map(|saved| &**saved);
-        all.filter(|saved| defaults.contains(split_name(&saved.journey).0))
-            .collect()
+        all.filter(|saved| defaults.contains(split_name(&saved.journey).0)).collect()
     };
     let used = templates::used_by(journey, source);
     let mut texts = with_variants(used.iter().map(String::as_str).collect());

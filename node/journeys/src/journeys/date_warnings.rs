@@ -45,10 +45,7 @@ pub(super) fn add(api: &ApiContext, space: &str, text: &str, checked: &mut Check
 
 /// A customer with the recent text attributes of a signal type.
 fn example(seen: &v1::SignalType) -> Customer {
-    let mut customer = Customer::new(Identifier {
-        name: "id".to_owned(),
-        value: String::new(),
-    });
+    let mut customer = Customer::new(Identifier { name: "id".to_owned(), value: String::new() });
     for field in seen.attributes.iter().filter(|field| field.kind == "text") {
         let attribute = Attribute {
             value: Value::String(field.example.clone()),

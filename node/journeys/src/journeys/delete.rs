@@ -28,14 +28,9 @@ impl JourneysService {
         }
         self.nobody_inside(call, space, request).await?;
         if request.version > 0 {
-            if journey
-                .open_versions()
-                .any(|v| v.version == request.version)
-            {
-                let text = format!(
-                    "version {} is live: publish another one first",
-                    request.version
-                );
+            if journey.open_versions().any(|v| v.version == request.version) {
+                let text =
+                    format!("version {} is live: publish another one first", request.version);
                 return Err(with_reason(Code::FailedPrecondition, "live", text));
             }
             if !journey.versions.contains_key(&request.version) {
@@ -53,10 +48,8 @@ impl JourneysService {
         let empty = match behind.first() {
             None => self.nobody_inside(call, space, request).await,
             Some(shard) => {
-                let text = format!(
-                    "shard {} has not received the change yet: try again",
-                    shard.shard
-                );
+                let text =
+                    format!("shard {} has not received the change yet: try again", shard.shard);
                 Err(with_reason(Code::Unavailable, "lagging", text))
             }
         };
@@ -75,33 +68,27 @@ impl JourneysService {
         request: &v1::DeleteJourneyRequest,
         earlier: Option<&JourneyView>,
     ) -> Result<u64, Status> {
-        let (state, deleted) = (
-            earlier.map_or(Draining, |j| state_to(j.state)),
-            earlier.is_none(),
-        );
+        let (state, deleted) = (earlier.map_or(Draining, |j| state_to(j.state)), earlier.is_none());
         let key = (space.to_owned(), request.journey.clone());
-        let changed = self
-            .api
-            .catalog
-            .change(actor(&request.actor)?, call.left(), |now| {
-                if !now.journeys.contains_key(&key) {
-                    return Err(format!("no journey {} was published", key.1));
-                }
-                if deleted {
-                    now.batches.may_delete(space, &key.1, request.version)?;
-                } else {
-                    self.check_return(now, &key)?;
-                }
-                Ok(Some(Change::State(stored::SetJourneyState {
-                    workspace: key.0.clone(),
-                    journey: key.1.clone(),
-                    state: state as i32 as u32,
-                    deleted,
-                    version: request.version,
-                    entries_wait: earlier.is_some_and(|j| j.pause.entries_wait),
-                    discard_entries: false,
-                })))
-            });
+        let changed = self.api.catalog.change(actor(&request.actor)?, call.left(), |now| {
+            if !now.journeys.contains_key(&key) {
+                return Err(format!("no journey {} was published", key.1));
+            }
+            if deleted {
+                now.batches.may_delete(space, &key.1, request.version)?;
+            } else {
+                self.check_return(now, &key)?;
+            }
+            Ok(Some(Change::State(stored::SetJourneyState {
+                workspace: key.0.clone(),
+                journey: key.1.clone(),
+                state: state as i32 as u32,
+                deleted,
+                version: request.version,
+                entries_wait: earlier.is_some_and(|j| j.pause.entries_wait),
+                discard_entries: false,
+            })))
+        });
         changed.await.map_err(errors::not_changed)
     }
 

@@ -42,11 +42,7 @@ fn updated(api: &ApiContext, earlier: &[NodeId]) -> Result<(), Status> {
         "an earlier version of Sojourn does not support drafts, notes or expected versions: upgrade {} first",
         api.topology.cluster().names().nodes(earlier)
     );
-    Err(with_reason(
-        Code::FailedPrecondition,
-        "earlier_version",
-        text,
-    ))
+    Err(with_reason(Code::FailedPrecondition, "earlier_version", text))
 }
 
 /// Saves a draft. On a revision conflict, returns the current draft instead.
@@ -72,19 +68,14 @@ pub(crate) async fn put(
     };
     validate(&draft, "journey")?;
     let mut saved = true;
-    let changed = api
-        .catalog
-        .change_texts(TextKind::JourneyDraft, by, call.left(), |drafts| {
-            let save = saving(drafts, draft, request.expected_revision)?;
-            saved = !matches!(save, Saving::Conflict);
-            Ok(save.change())
-        });
+    let changed = api.catalog.change_texts(TextKind::JourneyDraft, by, call.left(), |drafts| {
+        let save = saving(drafts, draft, request.expected_revision)?;
+        saved = !matches!(save, Saving::Conflict);
+        Ok(save.change())
+    });
     let drafts = changed.await.map_err(errors::not_changed)?;
     let draft = drafts.get(space, journey);
-    Ok(v1::PutDraftResponse {
-        saved,
-        draft: draft.map(|d| draft_to(d)),
-    })
+    Ok(v1::PutDraftResponse { saved, draft: draft.map(|d| draft_to(d)) })
 }
 
 /// The outcome of checking a save.
@@ -158,28 +149,23 @@ pub(crate) async fn delete(
     let space = workspace(&request.workspace)?;
     let by = actor(&request.actor)?;
     let mut deleted = false;
-    let changed = api
-        .catalog
-        .change_texts(TextKind::JourneyDraft, by, call.left(), |drafts| {
-            let now = drafts.get(space, &request.journey).map(|d| d.revision);
-            let expected = Some(request.expected_revision).filter(|e| *e > 0);
-            let Some(now) = now.filter(|now| expected.is_none_or(|e| e == *now)) else {
-                return Ok(None);
-            };
-            deleted = true;
-            Ok(Some(stored::DraftChange {
-                workspace: space.to_owned(),
-                journey: request.journey.clone(),
-                expected: now,
-                save: None,
-            }))
-        });
+    let changed = api.catalog.change_texts(TextKind::JourneyDraft, by, call.left(), |drafts| {
+        let now = drafts.get(space, &request.journey).map(|d| d.revision);
+        let expected = Some(request.expected_revision).filter(|e| *e > 0);
+        let Some(now) = now.filter(|now| expected.is_none_or(|e| e == *now)) else {
+            return Ok(None);
+        };
+        deleted = true;
+        Ok(Some(stored::DraftChange {
+            workspace: space.to_owned(),
+            journey: request.journey.clone(),
+            expected: now,
+            save: None,
+        }))
+    });
     let drafts = changed.await.map_err(errors::not_changed)?;
     let left = drafts.get(space, &request.journey).filter(|_| !deleted);
-    Ok(v1::DeleteDraftResponse {
-        deleted,
-        draft: left.map(|d| draft_to(d)),
-    })
+    Ok(v1::DeleteDraftResponse { deleted, draft: left.map(|d| draft_to(d)) })
 }
 
 fn says_the_same(now: &stored::CatalogDraft, new: &stored::CatalogDraft) -> bool {
@@ -199,9 +185,7 @@ pub fn validate(draft: &stored::CatalogDraft, field: &'static str) -> Result<(),
     let name = &draft.journey;
     let slug = name.len() <= 32
         && name.starts_with(|c: char| c.is_ascii_lowercase())
-        && name
-            .bytes()
-            .all(|b| b.is_ascii_lowercase() || b.is_ascii_digit() || b == b'_');
+        && name.bytes().all(|b| b.is_ascii_lowercase() || b.is_ascii_digit() || b == b'_');
     if !slug {
         let expected = "expected a lower-case letter, then letters, digits and _, at most 32 bytes";
         return Err(errors::invalid_field(field, expected));
@@ -216,11 +200,7 @@ pub fn validate(draft: &stored::CatalogDraft, field: &'static str) -> Result<(),
 }
 
 pub(crate) fn draft_to(draft: &stored::CatalogDraft) -> v1::Draft {
-    v1::Draft {
-        text: draft.text.clone(),
-        tests: draft.tests.clone(),
-        ..head_to(draft)
-    }
+    v1::Draft { text: draft.text.clone(), tests: draft.tests.clone(), ..head_to(draft) }
 }
 
 /// Like [`draft_to`], without the texts.

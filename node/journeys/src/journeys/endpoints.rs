@@ -90,16 +90,10 @@ fn validate(secrets: &SecretReader, endpoint: v1::Endpoint) -> Result<v1::Endpoi
         return Err(errors::invalid_field(field, why));
     }
     if endpoint.timeout_ms > 120_000 {
-        return Err(errors::invalid_field(
-            "endpoint.timeout_ms",
-            "expected at most 120000",
-        ));
+        return Err(errors::invalid_field("endpoint.timeout_ms", "expected at most 120000"));
     }
     if endpoint.attempts > 100 {
-        return Err(errors::invalid_field(
-            "endpoint.attempts",
-            "expected at most 100",
-        ));
+        return Err(errors::invalid_field("endpoint.attempts", "expected at most 100"));
     }
     let first = match endpoint.backoff_first_ms {
         0 => BACKOFF_FIRST_MS,
@@ -141,11 +135,7 @@ fn validate(secrets: &SecretReader, endpoint: v1::Endpoint) -> Result<v1::Endpoi
             format!("expected at most {BREAKER_PAUSE_MS_MOST}"),
         ));
     }
-    Ok(v1::Endpoint {
-        put_at: clock::wall().0,
-        disabled: None,
-        ..endpoint
-    })
+    Ok(v1::Endpoint { put_at: clock::wall().0, disabled: None, ..endpoint })
 }
 
 /// Each endpoint's worst state on any node, with webhook counts summed over all nodes. Slow nodes are left out.
@@ -162,9 +152,7 @@ pub(crate) async fn states(
     let heard = api.topology.heard();
     let reachable = heard.iter().filter(|(_, heard)| heard.why.is_none());
     let asked = reachable.map(|(node, _)| async {
-        let asked = api
-            .owners
-            .forward(*node, call, request, rpc::journeys::ListEndpoints);
+        let asked = api.owners.forward(*node, call, request, rpc::journeys::ListEndpoints);
         let answer = tokio::time::timeout(OTHERS_WITHIN, asked).await;
         Some(answer.ok()?.ok()?.states)
     });
@@ -224,10 +212,7 @@ pub(crate) fn disabled(
         }),
         ..endpoint
     };
-    Some(stored::PutEndpoint {
-        endpoint: endpoint.encode_to_vec().into(),
-        ..stored.clone()
-    })
+    Some(stored::PutEndpoint { endpoint: endpoint.encode_to_vec().into(), ..stored.clone() })
 }
 
 /// Disables endpoints that respond with 410 Gone, until the node stops. It records that in the catalog, so that every node
@@ -235,10 +220,7 @@ pub(crate) fn disabled(
 pub(super) async fn disable_gone(api: Arc<ApiContext>, gone: &mut mpsc::UnboundedReceiver<Gone>) {
     while let Some(gone) = gone.recv().await {
         // An older owner would save the endpoint again instead of disabling it.
-        api.catalog
-            .level()
-            .wait_for(Feature::DisabledEndpoints)
-            .await;
+        api.catalog.level().wait_for(Feature::DisabledEndpoints).await;
         let is_as_it_was = || {
             let view = api.catalog.newest();
             let workspace = view.workspace(&gone.workspace);

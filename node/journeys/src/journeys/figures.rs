@@ -87,11 +87,7 @@ pub async fn loose(api: &ApiContext, call: &CallContext, workspace: &str, journe
             None => elsewhere.push(of_shard(api, call, shard, workspace, journey)),
         }
     }
-    for (counters, _) in futures::future::join_all(elsewhere)
-        .await
-        .into_iter()
-        .flatten()
-    {
+    for (counters, _) in futures::future::join_all(elsewhere).await.into_iter().flatten() {
         all.merge(&counters);
     }
     all
@@ -99,10 +95,7 @@ pub async fn loose(api: &ApiContext, call: &CallContext, workspace: &str, journe
 
 fn taken(replica: &Shard, workspace: &str, journey: &str) -> (Tally, v1::Position) {
     let state = replica.context.state.lock();
-    let position = v1::Position {
-        shard: replica.number.into(),
-        index: state.applied,
-    };
+    let position = v1::Position { shard: replica.number.into(), index: state.applied };
     (state.counters.of_journey(workspace, journey), position)
 }
 
@@ -166,9 +159,6 @@ async fn ask(
     };
     let meta = stored::ShardMeta::decode(answer.counters).map_err(|e| unreadable(e.to_string()))?;
     let counters = tally_from(meta.counters).map_err(|e| unreadable(e.to_string()))?;
-    let position = v1::Position {
-        shard,
-        index: answer.applied,
-    };
+    let position = v1::Position { shard, index: answer.applied };
     Ok(Some((counters, position)))
 }

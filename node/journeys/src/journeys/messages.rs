@@ -33,10 +33,7 @@ impl Message {
             place: action.place.clone(),
             stage: stage.unwrap_or_default().to_owned(),
             kind: action.kind.word(),
-            label: key("template")
-                .or_else(|| key("subject"))
-                .or_else(to)
-                .unwrap_or_default(),
+            label: key("template").or_else(|| key("subject")).or_else(to).unwrap_or_default(),
         }
     }
 
@@ -64,9 +61,7 @@ fn compiled(journey: &JourneyView, version: u32) -> Option<&Compiled> {
 }
 
 fn messages(journey: &JourneyView, version: u32) -> Vec<Message> {
-    let actions = compiled(journey, version)
-        .into_iter()
-        .flat_map(Compiled::actions);
+    let actions = compiled(journey, version).into_iter().flat_map(Compiled::actions);
     let actions = actions.filter(|action| action.kind.can_be_message());
     actions.map(Message::of).collect()
 }
@@ -99,10 +94,7 @@ pub(super) fn message_counts(
             let Some(counts) = counted.messages.get(&message.place) else {
                 continue;
             };
-            let removed = Message {
-                place: String::new(),
-                ..message.clone()
-            };
+            let removed = Message { place: String::new(), ..message.clone() };
             let row = message.find_in(&own, &shown);
             match row.or_else(|| rows.iter().position(|(row, _)| *row == removed)) {
                 Some(row) => rows[row].1.merge(counts),
@@ -132,9 +124,7 @@ pub(super) fn entry_caps(
     caps: &EntryCaps,
     version: u32,
 ) -> Vec<v1::EntryCapReport> {
-    let rules = compiled(journey, version)
-        .into_iter()
-        .flat_map(|c| &c.entry);
+    let rules = compiled(journey, version).into_iter().flat_map(|c| &c.entry);
     let capped = rules.filter_map(|rule| {
         let cap = rule.cap.as_ref()?;
         let taken = caps.taken(workspace, &journey.name, &cap.counter);

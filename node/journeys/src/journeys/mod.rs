@@ -60,9 +60,7 @@ service!(JourneysService);
 impl JourneysService {
     fn known(&self, space: &str) -> Known {
         let view = self.api.catalog.newest();
-        let endpoints = view
-            .workspace(space)
-            .map(|w| w.endpoints.keys().cloned().collect());
+        let endpoints = view.workspace(space).map(|w| w.endpoints.keys().cloned().collect());
         let templates = self.api.catalog.texts(TextKind::Template);
         let templates = templates.of(space).filter(|saved| !is_layout(saved));
         let templates = templates.map(|template| template.journey.clone());
@@ -79,10 +77,7 @@ impl JourneysService {
             without_public_url: relay
                 .is_some_and(|relay| relay.inbox().is_none() && relay.public_url().is_none()),
             endpoints: Some(endpoints.unwrap_or_default()),
-            definitions: view
-                .workspace(space)
-                .map(|w| w.definitions.clone())
-                .unwrap_or_default(),
+            definitions: view.workspace(space).map(|w| w.definitions.clone()).unwrap_or_default(),
             templates: Some(templates.collect()),
             audiences: Some(audiences.map(|saved| saved.audience.name.clone()).collect()),
             identity: view.identity(space).cloned(),
@@ -94,13 +89,8 @@ impl JourneysService {
     /// A file keeps the syntax of its newest published version, so that publishing it again does not change its meaning.
     fn syntax_of(&self, space: &str, text: &str) -> Syntax {
         let view = self.api.catalog.newest();
-        let journeys = view
-            .workspace(space)
-            .into_iter()
-            .flat_map(|w| w.journeys.values());
-        let same = journeys
-            .flat_map(|j| j.versions.values())
-            .filter(|v| v.text == text);
+        let journeys = view.workspace(space).into_iter().flat_map(|w| w.journeys.values());
+        let same = journeys.flat_map(|j| j.versions.values()).filter(|v| v.text == text);
         match same.max_by_key(|v| v.version) {
             Some(version) if !version.liquid => Syntax::Placeholders,
             _ => Syntax::Liquid,
@@ -166,10 +156,9 @@ impl JourneysService {
     ) -> Result<v1::PutEndpointResponse, Status> {
         let space = workspace(&r.workspace)?;
         let Prepared { endpoint, warnings } = match &r.endpoint {
-            Some(endpoint) if !r.disable.is_empty() => Prepared {
-                endpoint: endpoint.clone(),
-                warnings: Vec::new(),
-            },
+            Some(endpoint) if !r.disable.is_empty() => {
+                Prepared { endpoint: endpoint.clone(), warnings: Vec::new() }
+            }
             _ => definition::prepare(&self.api, call, space, r.endpoint.clone()).await?,
         };
         let put = |now: &CatalogState| {
@@ -184,15 +173,10 @@ impl JourneysService {
         };
         self.api
             .catalog
-            .change(actor(&r.actor)?, call.left(), |now| {
-                Ok(put(now).map(Change::PutEndpoint))
-            })
+            .change(actor(&r.actor)?, call.left(), |now| Ok(put(now).map(Change::PutEndpoint)))
             .await
             .map_err(errors::not_changed)?;
-        Ok(v1::PutEndpointResponse {
-            endpoint: Some(endpoint),
-            warnings,
-        })
+        Ok(v1::PutEndpointResponse { endpoint: Some(endpoint), warnings })
     }
 
     /// Deletes an endpoint. It must run on the catalog's owner.
@@ -221,10 +205,7 @@ impl JourneysService {
             .catalog
             .change(actor(&r.actor)?, call.left(), |now| {
                 if !now.endpoints.contains_key(&key) {
-                    return Err(format!(
-                        "no endpoint {} exists in workspace {}",
-                        key.1, key.0
-                    ));
+                    return Err(format!("no endpoint {} exists in workspace {}", key.1, key.0));
                 }
                 let mut streams = now.event_streams.of(space).flat_map(|s| &s.settings);
                 if let Some(stream) = streams.find(|stream| stream.endpoint == key.1) {
@@ -234,10 +215,7 @@ impl JourneysService {
                     ));
                 }
                 let (workspace, name) = key.clone();
-                Ok(Some(Change::DeleteEndpoint(stored::DeleteEndpoint {
-                    workspace,
-                    name,
-                })))
+                Ok(Some(Change::DeleteEndpoint(stored::DeleteEndpoint { workspace, name })))
             })
             .await
             .map_err(errors::not_changed)?;
@@ -336,9 +314,7 @@ impl JourneysService {
             let shown = journeys.map(|j| info(space, j, &counters));
             shown.collect::<Vec<_>>()
         });
-        Ok(v1::ListJourneysResponse {
-            journeys: journeys.unwrap_or_default(),
-        })
+        Ok(v1::ListJourneysResponse { journeys: journeys.unwrap_or_default() })
     }
 
     pub(crate) async fn get(
@@ -348,11 +324,7 @@ impl JourneysService {
     ) -> Result<v1::GetJourneyResponse, Status> {
         let space = workspace(&request.workspace)?;
         let journey = published(&self.api, space, &request.journey)?;
-        let version = if request.version == 0 {
-            journey.live
-        } else {
-            request.version
-        };
+        let version = if request.version == 0 { journey.live } else { request.version };
         let Some(found) = journey.versions.get(&version) else {
             return Err(with_reason(
                 Code::NotFound,
@@ -413,28 +385,16 @@ impl JourneysService {
         let space = workspace(&request.workspace)?;
         let mut states = endpoints::states(&self.api, &call, &request, space).await;
         let view = self.api.catalog.newest();
-        let endpoints = view
-            .workspace(space)
-            .map(|w| w.endpoints.values().cloned().collect());
+        let endpoints = view.workspace(space).map(|w| w.endpoints.values().cloned().collect());
         let mut endpoints: Vec<v1::Endpoint> = endpoints.unwrap_or_default();
-        if !call
-            .caller
-            .may_see_quotes(&self.api.catalog.access(), space)
-        {
+        if !call.caller.may_see_quotes(&self.api.catalog.access(), space) {
             let errors = states.iter_mut().map(|state| &mut state.error);
             let disabled = endpoints.iter_mut().filter_map(|one| one.disabled.as_mut());
-            errors
-                .chain(disabled.map(|one| &mut one.why))
-                .for_each(remove_quote);
+            errors.chain(disabled.map(|one| &mut one.why)).for_each(remove_quote);
         }
-        let defined = view
-            .workspace(space)
-            .into_iter()
-            .flat_map(|w| &w.definitions);
+        let defined = view.workspace(space).into_iter().flat_map(|w| &w.definitions);
         Ok(v1::ListEndpointsResponse {
-            operations: defined
-                .flat_map(|(name, one)| definition::operations(name, one))
-                .collect(),
+            operations: defined.flat_map(|(name, one)| definition::operations(name, one)).collect(),
             endpoints,
             states,
         })
@@ -446,10 +406,7 @@ impl JourneysService {
         request: v1::TryRequest,
     ) -> Result<v1::TryResponse, Status> {
         let space = workspace(&request.workspace)?.to_owned();
-        let known = Known {
-            syntax: self.syntax_of(&space, &request.text),
-            ..self.known(&space)
-        };
+        let known = Known { syntax: self.syntax_of(&space, &request.text), ..self.known(&space) };
         let tried = trial::try_out_text(&self.api, &call, &space, known, request);
         tried.await
     }
@@ -503,9 +460,7 @@ impl JourneysService {
         let space = workspace(&request.workspace)?;
         let drafts = self.api.catalog.texts(TextKind::JourneyDraft);
         Ok(v1::GetDraftResponse {
-            draft: drafts
-                .get(space, &request.journey)
-                .map(|d| drafts::draft_to(d)),
+            draft: drafts.get(space, &request.journey).map(|d| drafts::draft_to(d)),
         })
     }
 

@@ -46,10 +46,7 @@ fn check_room(all: &Texts, space: &str, name: &str, size: usize) -> Result<(), S
     let limit = if replaced == 0 && all.of(space).count() >= PICTURES {
         format!("a workspace can have {PICTURES}")
     } else if own - replaced + size > WORKSPACE_PICTURE_BYTES {
-        format!(
-            "a workspace can have {} MiB of",
-            WORKSPACE_PICTURE_BYTES >> 20
-        )
+        format!("a workspace can have {} MiB of", WORKSPACE_PICTURE_BYTES >> 20)
     } else if total - replaced + size > CLUSTER_PICTURE_BYTES {
         format!("a cluster can have {} MiB of", CLUSTER_PICTURE_BYTES >> 20)
     } else {

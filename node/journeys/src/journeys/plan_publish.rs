@@ -133,9 +133,7 @@ impl Inside {
     fn summary(&self, number: &Numbered) -> String {
         let all: u64 = self.versions.values().sum();
         let new = match number {
-            Numbered {
-                unchanged: true, ..
-            } => "this definition is already live".to_owned(),
+            Numbered { unchanged: true, .. } => "this definition is already live".to_owned(),
             Numbered { version, .. } => {
                 format!("customers who enter from now on get version {version}")
             }
@@ -196,10 +194,7 @@ impl Inside {
 fn versions_to(versions: &BTreeMap<u32, u64>) -> Vec<v1::VersionInside> {
     let newest = versions.iter().rev();
     newest
-        .map(|(version, inside)| v1::VersionInside {
-            version: *version,
-            inside: *inside,
-        })
+        .map(|(version, inside)| v1::VersionInside { version: *version, inside: *inside })
         .collect()
 }
 

@@ -143,12 +143,7 @@ impl JourneysService {
         if let Some(text) = other {
             return Err(with_reason(Code::FailedPrecondition, "other_live", text));
         }
-        let lagging = lagging(
-            &self.api,
-            position.map_err(errors::not_changed)?,
-            call.until,
-        )
-        .await;
+        let lagging = lagging(&self.api, position.map_err(errors::not_changed)?, call.until).await;
         Ok(v1::PublishResponse {
             journey: name,
             version,

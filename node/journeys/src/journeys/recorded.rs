@@ -123,9 +123,7 @@ impl Recorded {
         self.entries += 1;
         let most = limits::REPLAYED_RECORDS;
         if self.entries > most {
-            self.leave(&format!(
-                "only a customer's first {most} entries are replayed"
-            ));
+            self.leave(&format!("only a customer's first {most} entries are replayed"));
         }
         self.entries <= most
     }
@@ -155,13 +153,10 @@ impl Recorded {
                 EventKind::Action(action) => {
                     if let Some(name) = action.awaited.clone() {
                         let made = Awaited { name, at, occurred };
-                        self.awaited
-                            .insert((execution.to_owned(), event.number), made);
+                        self.awaited.insert((execution.to_owned(), event.number), made);
                     }
                 }
-                EventKind::Settled {
-                    action, outcome, ..
-                } => {
+                EventKind::Settled { action, outcome, .. } => {
                     let Some(made) = self.awaited.remove(&(execution.to_owned(), *action)) else {
                         continue;
                     };
@@ -172,9 +167,7 @@ impl Recorded {
                     // The action's result is a fact of the same decision.
                     let path = format!("action.{}.result", made.name);
                     let given = events.iter().find_map(|event| match &event.what {
-                        EventKind::Fact {
-                            path: of, value, ..
-                        } if *of == path => Some(value),
+                        EventKind::Fact { path: of, value, .. } if *of == path => Some(value),
                         _ => None,
                     });
                     self.steps.push(ReplayStep::Result {

@@ -36,11 +36,7 @@ pub(crate) fn register(registry: &mut Registry<'_>) {
         Try => EndpointsService::send, Receiver, EndpointsWrite;
     });
     let context = (registry.api.clone(), registry.gone_endpoints.clone());
-    registry.add_job(Job::restartable(
-        "gone_endpoints",
-        &context,
-        |(api, gone)| async move {
-            endpoints::disable_gone(api, &mut *gone.lock().await).await;
-        },
-    ));
+    registry.add_job(Job::restartable("gone_endpoints", &context, |(api, gone)| async move {
+        endpoints::disable_gone(api, &mut *gone.lock().await).await;
+    }));
 }

@@ -77,11 +77,7 @@ pub(crate) async fn replay(
         call: *call,
         filter: Filter::of(workspace(&request.workspace)?, Some(filter)).await?,
         live,
-        text: Arc::new(
-            checked
-                .compiled
-                .in_workspace(workspace(&request.workspace)?),
-        ),
+        text: Arc::new(checked.compiled.in_workspace(workspace(&request.workspace)?)),
         limit: match request.limit as usize {
             0 => limits::REPLAYED,
             limit => limit.min(limits::REPLAYED_MAX),
@@ -304,13 +300,7 @@ impl LeftOut {
 
     fn into_list(self) -> Vec<v1::ReplayLeftOut> {
         let reasons = self.0.into_iter();
-        reasons
-            .map(|(why, (count, example))| v1::ReplayLeftOut {
-                why,
-                count,
-                example,
-            })
-            .collect()
+        reasons.map(|(why, (count, example))| v1::ReplayLeftOut { why, count, example }).collect()
     }
 }
 

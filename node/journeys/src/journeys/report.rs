@@ -63,10 +63,7 @@ pub(crate) fn report(
         .and_then(|v| v.compiled.as_ref().ok());
     let mut names: Vec<(String, String, bool)> = shown
         .map(|c| {
-            c.stages
-                .iter()
-                .map(|s| (s.name.clone(), s.title.clone(), s.end.is_some()))
-                .collect()
+            c.stages.iter().map(|s| (s.name.clone(), s.title.clone(), s.end.is_some())).collect()
         })
         .unwrap_or_default();
     for name in counters.stages.keys() {
@@ -78,11 +75,8 @@ pub(crate) fn report(
         .into_iter()
         .map(|(stage, title, end)| {
             let c = counters.stages.get(&stage).cloned().unwrap_or_default();
-            let mean = if c.completed == 0 {
-                0.0
-            } else {
-                c.sum_micros as f64 / c.completed as f64 / 1e6
-            };
+            let mean =
+                if c.completed == 0 { 0.0 } else { c.sum_micros as f64 / c.completed as f64 / 1e6 };
             v1::StageReport {
                 stage,
                 title,

@@ -28,8 +28,5 @@ pub(super) fn after_publishing(
              this one with the share"
         )
     })?;
-    Ok(Some(v1::Rollout {
-        share,
-        previous_version,
-    }))
+    Ok(Some(v1::Rollout { share, previous_version }))
 }

@@ -44,11 +44,7 @@ impl JourneysService {
         let info = self.set_state(call, space, &request.journey, target, &request.actor);
         Ok(v1::ActivateResponse {
             waiting_customers: before.waiting_customers,
-            cancelled_enrolments: if request.discard_entries {
-                enrolments
-            } else {
-                0
-            },
+            cancelled_enrolments: if request.discard_entries { enrolments } else { 0 },
             refused_entries: before.refused_entries,
             journey: Some(info.await?),
         })
@@ -73,14 +69,8 @@ impl JourneysService {
     ) -> Result<v1::DeactivateResponse, Status> {
         let space = workspace(&request.workspace)?;
         let mode = request.mode();
-        if matches!(
-            mode,
-            v1::JourneyState::Unspecified | v1::JourneyState::Active
-        ) {
-            return Err(errors::invalid_field(
-                "mode",
-                "expected HELD, DROPPED or DRAINING",
-            ));
+        if matches!(mode, v1::JourneyState::Unspecified | v1::JourneyState::Active) {
+            return Err(errors::invalid_field("mode", "expected HELD, DROPPED or DRAINING"));
         }
         let is_held = mode == v1::JourneyState::Held;
         if request.entries_wait && !is_held {
@@ -89,15 +79,10 @@ impl JourneysService {
                 "entries can wait only in HELD mode",
             ));
         }
-        let target = Target {
-            state: mode,
-            entries_wait: request.entries_wait,
-            discard_entries: !is_held,
-        };
+        let target =
+            Target { state: mode, entries_wait: request.entries_wait, discard_entries: !is_held };
         let info = self.set_state(call, space, &request.journey, target, &request.actor);
-        Ok(v1::DeactivateResponse {
-            journey: Some(info.await?),
-        })
+        Ok(v1::DeactivateResponse { journey: Some(info.await?) })
     }
 
     async fn set_state(
@@ -109,17 +94,12 @@ impl JourneysService {
         actor_name: &str,
     ) -> Result<v1::JourneyInfo, Status> {
         refuse_generated(name)?;
-        let Target {
-            state,
-            entries_wait,
-            ..
-        } = target;
+        let Target { state, entries_wait, .. } = target;
         let discard_entries =
             target.discard_entries && self.api.catalog.level().has(Feature::WaitingEntries);
         let key = (space.to_owned(), name.to_owned());
         if discard_entries {
-            self.cancel_enrolments(call, &key, actor(actor_name)?)
-                .await?;
+            self.cancel_enrolments(call, &key, actor(actor_name)?).await?;
         }
         let position = self
             .api
@@ -165,9 +145,9 @@ impl JourneysService {
         let numbers = waiting_enrolments(&self.api.catalog.state(), key);
         for number in numbers {
             let prepare = |state: &CatalogState| match state.batches.get(number) {
-                Some(batch) if !has_ended(batch) => Ok(Control::Cancel
-                    .apply(batch, clock::wall())?
-                    .map(Change::Batch)),
+                Some(batch) if !has_ended(batch) => {
+                    Ok(Control::Cancel.apply(batch, clock::wall())?.map(Change::Batch))
+                }
                 _ => Ok(None),
             };
             let changed = self.api.catalog.change(by, call.left(), prepare).await;

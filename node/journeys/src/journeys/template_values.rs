@@ -30,10 +30,7 @@ impl Gap {
             Some(layout) => format!("layout `{layout}`"),
             None => format!("template `{}`", self.template),
         };
-        format!(
-            "{reader} reads `{}`, which {journey} does not provide",
-            self.value
-        )
+        format!("{reader} reads `{}`, which {journey} does not provide", self.value)
     }
 
     fn in_version(&self, journey: &str, version: u32) -> String {
@@ -58,15 +55,9 @@ fn lacks(journey: &Compiled, with: Option<&Body>, path: &FactPath) -> Option<Str
     };
     let is_provided = match root.as_str() {
         "vars" => {
-            is_passed
-                || journey
-                    .variables
-                    .iter()
-                    .any(|v| v.name == *name && v.from.is_some())
+            is_passed || journey.variables.iter().any(|v| v.name == *name && v.from.is_some())
         }
-        "action" => journey
-            .actions()
-            .any(|action| action.awaited.as_ref() == Some(name)),
+        "action" => journey.actions().any(|action| action.awaited.as_ref() == Some(name)),
         "customer" | "execution" | "now" | "signal" => true,
         _ => {
             let overlaps = |kept: &FactPath| kept.0.iter().zip(&path.0).all(|(a, b)| a == b);
@@ -82,17 +73,13 @@ fn gaps(journey: &Compiled, library: &Library) -> BTreeSet<Gap> {
         let lacking = |path: &FactPath| lacks(journey, email.get("with"), path);
         let names = templates::sent_by(email, library);
         for sent in names.iter().flat_map(|name| library.with_variants(name)) {
-            let layouts = layout_name(sent)
-                .into_iter()
-                .flat_map(|name| library.with_variants(name));
+            let layouts =
+                layout_name(sent).into_iter().flat_map(|name| library.with_variants(name));
             for text in layouts.chain([sent]) {
                 let Ok(source) = library.parsed(text) else {
                     continue;
                 };
-                let values = source
-                    .parts()
-                    .into_iter()
-                    .flat_map(|part| part.unmet_needs(&lacking));
+                let values = source.parts().into_iter().flat_map(|part| part.unmet_needs(&lacking));
                 found.extend(values.map(|value| Gap {
                     template: sent.journey.clone(),
                     layout: (text.journey != sent.journey).then(|| text.journey.clone()),
@@ -112,11 +99,7 @@ pub fn by_template(
     counters: &Tally,
 ) -> BTreeMap<String, BTreeSet<String>> {
     let mut warnings: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
-    for journey in view
-        .workspace(space)
-        .into_iter()
-        .flat_map(|w| w.journeys.values())
-    {
+    for journey in view.workspace(space).into_iter().flat_map(|w| w.journeys.values()) {
         for (number, compiled) in templates::versions_in_use(space, journey, counters) {
             for gap in gaps(compiled, library) {
                 for name in gap.layout.iter().chain([&gap.template]) {
@@ -141,10 +124,7 @@ pub(super) async fn add(api: &ApiContext, space: &str, text: &str, checked: &mut
     }
     // Counting customers may involve other nodes, so it is done only if it matters.
     let has_gaps = |version: &VersionView| {
-        version
-            .compiled
-            .as_deref()
-            .is_ok_and(|compiled| !gaps(compiled, &library).is_empty())
+        version.compiled.as_deref().is_ok_and(|compiled| !gaps(compiled, &library).is_empty())
     };
     if let Some(journey) = view.workspace(space).and_then(|w| w.journeys.get(name))
         && journey.versions.values().any(|version| has_gaps(version))
@@ -162,9 +142,7 @@ pub(super) async fn add(api: &ApiContext, space: &str, text: &str, checked: &mut
             }
         }
     }
-    let root = (!found.is_empty())
-        .then(|| document::read(text).ok())
-        .flatten();
+    let root = (!found.is_empty()).then(|| document::read(text).ok()).flatten();
     for (message, (gap, help)) in found {
         let place = root.as_ref().and_then(|root| find(root, &gap));
         let (path, line, column) = place.unwrap_or((String::new(), 1, 1));
@@ -185,21 +163,12 @@ fn entry<'a>(node: &'a Node, key: &str) -> Option<&'a Node> {
     let NodeKind::Map(entries) = &node.kind else {
         return None;
     };
-    entries
-        .iter()
-        .find(|entry| entry.0.name == key)
-        .map(|entry| &entry.1)
+    entries.iter().find(|entry| entry.0.name == key).map(|entry| &entry.1)
 }
 
 /// The path, line and column of the first email that names the template without passing the value.
 fn find(node: &Node, gap: &Gap) -> Option<(String, u32, u32)> {
-    if let Some(Node {
-        kind: NodeKind::Text(name),
-        line,
-        column,
-        ..
-    }) = entry(node, "template")
-    {
+    if let Some(Node { kind: NodeKind::Text(name), line, column, .. }) = entry(node, "template") {
         let passed =
             entry(node, "with").and_then(|with| entry(with, gap.value.strip_prefix("vars.")?));
         let is_named = name.split('.').next() == gap.template.split('.').next();
@@ -209,13 +178,12 @@ fn find(node: &Node, gap: &Gap) -> Option<(String, u32, u32)> {
         find(child, gap).map(|(path, line, column)| (format!("{step}{path}"), line, column))
     };
     match &node.kind {
-        NodeKind::List(items) => items
-            .iter()
-            .enumerate()
-            .find_map(|(at, item)| below(format!("[{at}]"), item)),
-        NodeKind::Map(entries) => entries
-            .iter()
-            .find_map(|(key, value)| below(format!(".{}", key.name), value)),
+        NodeKind::List(items) => {
+            items.iter().enumerate().find_map(|(at, item)| below(format!("[{at}]"), item))
+        }
+        NodeKind::Map(entries) => {
+            entries.iter().find_map(|(key, value)| below(format!(".{}", key.name), value))
+        }
         _ => None,
     }
 }

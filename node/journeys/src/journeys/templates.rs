@@ -16,9 +16,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// The templates that a journey names, and the saved ones that its computed names can produce.
 pub fn used_by(journey: &Compiled, saved: &Library) -> BTreeSet<String> {
-    emails(journey)
-        .flat_map(|email| sent_by(email, saved))
-        .collect()
+    emails(journey).flat_map(|email| sent_by(email, saved)).collect()
 }
 
 /// The keys of each email action.
@@ -34,9 +32,8 @@ pub(super) fn sent_by(email: &BTreeMap<String, Body>, saved: &Library) -> Vec<St
     match email.get("template") {
         Some(Body::Plain(name)) => vec![stored_name(&name.to_text())],
         Some(Body::Text(computed)) => {
-            let matching = saved
-                .all()
-                .filter(|t| !is_layout(t) && can_produce(computed, &t.journey));
+            let matching =
+                saved.all().filter(|t| !is_layout(t) && can_produce(computed, &t.journey));
             matching.map(|t| t.journey.clone()).collect()
         }
         _ => Vec::new(),
@@ -53,10 +50,8 @@ pub fn versions_in_use<'a>(
         accepts_entries(journey, number)
             || counters.total(workspace, &journey.name, number).active() > 0
     };
-    let versions = journey
-        .versions
-        .iter()
-        .filter(|(number, _)| !journey.deleted && is_in_use(**number));
+    let versions =
+        journey.versions.iter().filter(|(number, _)| !journey.deleted && is_in_use(**number));
     versions
         .filter_map(|(number, version)| Some((*number, version.compiled.as_deref().ok()?)))
         .collect()
@@ -73,10 +68,8 @@ fn accepts_entries(journey: &JourneyView, version: u32) -> bool {
 fn can_produce(computed: &Template, name: &str) -> bool {
     let (source, written) = (&computed.source, computed.written().text);
     let pieces = || written.trim().split([OPEN, CLOSE]);
-    let (start, end) = (
-        pieces().next().unwrap_or_default(),
-        pieces().next_back().unwrap_or_default(),
-    );
+    let (start, end) =
+        (pieces().next().unwrap_or_default(), pieces().next_back().unwrap_or_default());
     if start.is_empty() && end.is_empty() {
         let fits = |part: &str| {
             part == name || (part.ends_with('_') && name.starts_with(part) && !name.contains('.'))
@@ -85,9 +78,7 @@ fn can_produce(computed: &Template, name: &str) -> bool {
             || (has_tags(source) && pieces().map(str::trim).any(fits));
     }
     name.contains('.') == written.contains('.')
-        && name
-            .strip_prefix(start)
-            .is_some_and(|rest| rest.ends_with(end))
+        && name.strip_prefix(start).is_some_and(|rest| rest.ends_with(end))
 }
 
 /// Prepares to save a template or layout over the revision `expected`. This runs on the catalog's owner.
@@ -109,16 +100,10 @@ pub fn saving(
 
 fn check_kinds(all: &Texts, new: &CatalogDraft) -> Result<(), String> {
     let kind = |text: &CatalogDraft| {
-        if is_layout(text) {
-            "layout"
-        } else {
-            "template"
-        }
+        if is_layout(text) { "layout" } else { "template" }
     };
     let default = split_name(&new.journey).0;
-    let relative = all
-        .of(&new.workspace)
-        .find(|saved| split_name(&saved.journey).0 == default);
+    let relative = all.of(&new.workspace).find(|saved| split_name(&saved.journey).0 == default);
     if let Some(saved) = relative.filter(|saved| kind(saved) != kind(new)) {
         let (name, old, new) = (&saved.journey, kind(saved), kind(new));
         return Err(format!(
@@ -146,16 +131,13 @@ fn earlier_bytes(saved: &CatalogDraft) -> usize {
 
 fn revisions_to_keep(all: &Texts, replaced: &CatalogDraft) -> u32 {
     let others = history_bytes(all) - earlier_bytes(replaced);
-    let room = limits::TEMPLATE_HISTORIES_BYTES
-        .saturating_sub(others)
-        .min(limits::TEMPLATE_HISTORY_BYTES);
+    let room =
+        limits::TEMPLATE_HISTORIES_BYTES.saturating_sub(others).min(limits::TEMPLATE_HISTORY_BYTES);
     let mut bytes = 0;
     let revisions = std::iter::once(replaced).chain(&replaced.earlier);
-    let kept = revisions
-        .take(limits::TEMPLATE_REVISIONS)
-        .take_while(|revision| {
-            bytes += revision.text.len();
-            bytes <= room
-        });
+    let kept = revisions.take(limits::TEMPLATE_REVISIONS).take_while(|revision| {
+        bytes += revision.text.len();
+        bytes <= room
+    });
     kept.count() as u32
 }

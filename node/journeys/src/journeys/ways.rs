@@ -26,9 +26,8 @@ pub(crate) fn add_ways(
         if counted.ways.is_empty() || (version != 0 && version != *of) {
             continue;
         }
-        let found = (*of != shown)
-            .then(|| Some(changes::ways(compiled(*of)?, compiled(shown)?)))
-            .flatten();
+        let found =
+            (*of != shown).then(|| Some(changes::ways(compiled(*of)?, compiled(shown)?))).flatten();
         for ((from, to), by) in &counted.ways {
             for (place, count) in by {
                 let place_shown = match &found {

@@ -59,11 +59,7 @@ pub async fn link(
     let (key, conflicts) = linked.map_err(failed)?;
     let mut notes = route.notes;
     notes.extend(conflicts.iter().map(Conflict::note));
-    Ok(Linked {
-        key,
-        notes,
-        conflicts,
-    })
+    Ok(Linked { key, notes, conflicts })
 }
 
 /// Merges two customers even if they conflict, and returns the surviving key.
@@ -122,10 +118,7 @@ fn settings(
             "workspace {workspace} does not link identifiers; turn that on with `sojourn identity put`"
         )));
     };
-    match identifiers
-        .iter()
-        .find(|i| settings.rank(&i.name).is_none())
-    {
+    match identifiers.iter().find(|i| settings.rank(&i.name).is_none()) {
         Some(unlisted) => Err(refused(format!(
             "`{}` is not one of the workspace's linked identifiers ({}); append it with `sojourn identity put`",
             unlisted.name,

@@ -9,11 +9,9 @@ use sojourn_proto::v1::{self, identifier_link::Cause};
 
 pub(crate) fn link_to(link: &Link) -> v1::IdentifierLink {
     let cause = match link.cause.clone() {
-        LinkCause::Signal { source, id, kind } => Cause::Signal(v1::SignalRef {
-            source,
-            id,
-            r#type: kind,
-        }),
+        LinkCause::Signal { source, id, kind } => {
+            Cause::Signal(v1::SignalRef { source, id, r#type: kind })
+        }
         LinkCause::Manual(by) => Cause::Manual(by_to(&by)),
         LinkCause::Backfill => Cause::Backfill(true),
     };

@@ -64,8 +64,7 @@ fn settings(api: &ApiContext, workspace: &str) -> Result<Settings, Status> {
 
 pub(crate) fn identifiers(field: &str, sent: &[v1::Identifier]) -> Result<Vec<Identifier>, Status> {
     let each = sent.iter().enumerate();
-    each.map(|(index, sent)| identifier(&format!("{field}[{index}]"), Some(sent.clone())))
-        .collect()
+    each.map(|(index, sent)| identifier(&format!("{field}[{index}]"), Some(sent.clone()))).collect()
 }
 
 fn require_linkable(settings: &Settings, field: &str, sent: &Identifier) -> Result<(), Status> {
@@ -73,10 +72,7 @@ fn require_linkable(settings: &Settings, field: &str, sent: &Identifier) -> Resu
         format!("{sent} does not identify a person")
     } else if settings.rank(&sent.name).is_none() {
         let names = settings.names.join(", ");
-        format!(
-            "`{}` is not a linked identifier; expected one of: {names}",
-            sent.name
-        )
+        format!("`{}` is not a linked identifier; expected one of: {names}", sent.name)
     } else {
         return Ok(());
     };
@@ -244,9 +240,7 @@ impl LinkingService {
         self.existing(&call, space, &sent).await?;
         commands::unlink(&self.api, &call, space, &sent, by, &request.id).await?;
         let customer = customer_or_empty(&self.api, &call, space, &sent).await?;
-        Ok(v1::UnlinkResponse {
-            customer: Some(customer_to(&self.api, space, &customer)),
-        })
+        Ok(v1::UnlinkResponse { customer: Some(customer_to(&self.api, space, &customer)) })
     }
 
     pub(crate) async fn resolve(

@@ -37,11 +37,7 @@ pub(super) async fn merge(
         return Err(with_reason(Code::FailedPrecondition, "too_large", why));
     }
     let keeps_key = settings.keeps_key(&ours.key, &theirs.key);
-    let sides = if keeps_key {
-        [ours, theirs]
-    } else {
-        [theirs, ours]
-    };
+    let sides = if keeps_key { [ours, theirs] } else { [theirs, ours] };
     let [into, from] = sides;
     let link = Link {
         identifier: from.key.clone(),
@@ -147,10 +143,7 @@ fn superseded(run: Superseded) -> v1::SupersededRun {
 
 /// Names the strongest identifier that both customers have, with different values.
 fn warnings(settings: &Settings, sides: [&Customer; 2]) -> Vec<String> {
-    let personal = settings
-        .names
-        .iter()
-        .filter(|n| !settings.shared.contains(*n));
+    let personal = settings.names.iter().filter(|n| !settings.shared.contains(*n));
     let mut differing = personal.filter_map(|name| {
         let [ours, theirs] = sides.map(|side| side.owned().find(|i| i.name == *name));
         let (ours, theirs) = (&ours?.value, &theirs?.value);

@@ -90,15 +90,10 @@ pub(crate) async fn conflicts(
             let recorded = customer.links.conflicts.iter();
             conflicts.extend(recorded.map(|conflict| conflict_to(customer, conflict)));
         }
-        Ok(v1::ListConflictsResponse {
-            conflicts,
-            next_page_token,
-        })
+        Ok(v1::ListConflictsResponse { conflicts, next_page_token })
     };
     let method = rpc::linking::ListConflicts;
-    api.owners
-        .read(&call, cursor.shard, &request, None, here, method)
-        .await
+    api.owners.read(&call, cursor.shard, &request, None, here, method).await
 }
 
 pub(crate) async fn backfill(
@@ -132,9 +127,7 @@ pub(crate) async fn backfill(
         Ok(page)
     };
     let method = rpc::linking::Backfill;
-    api.owners
-        .read(call, cursor.shard, &request, None, here, method)
-        .await
+    api.owners.read(call, cursor.shard, &request, None, here, method).await
 }
 
 /// Links a customer's earlier identifiers, and returns the numbers of links and conflicts. A merge brings the other

@@ -47,11 +47,7 @@ impl CheckedMigration {
     }
 
     fn versions(&self) -> Versions<'_> {
-        Versions {
-            migration: &self.migration,
-            old: &self.old,
-            new: &self.new,
-        }
+        Versions { migration: &self.migration, old: &self.old, new: &self.new }
     }
 }
 
@@ -101,16 +97,12 @@ impl ExecutionsService {
         if !call.forwarded {
             let execution = request.command.as_ref().and_then(|c| c.execution.clone());
             let workspace = execution.as_ref().map(|e| e.workspace.clone());
-            let get = v1::GetExecutionRequest {
-                execution,
-                options: None,
-            };
+            let get = v1::GetExecutionRequest { execution, options: None };
             let found = self.get(call, get).await?.execution.unwrap_or_default();
             let workspace = workspace.unwrap_or_default();
             let workspace = sojourn_node_runtime::fields::workspace(&workspace)?;
             validate(&self.api, workspace, &found.journey, migration)?;
         }
-        self.command(&call, &order, &request, rpc::executions::Migrate)
-            .await
+        self.command(&call, &order, &request, rpc::executions::Migrate).await
     }
 }

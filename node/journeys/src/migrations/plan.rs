@@ -108,12 +108,7 @@ fn of_shard(
         if execution.journey == *journey && checked.migration.selects(workspace, execution) {
             summary.count(&execution.visit.stage);
             if Instant::now() < try_until {
-                let trial = Trial {
-                    shard,
-                    checked,
-                    workspace,
-                    moment,
-                };
+                let trial = Trial { shard, checked, workspace, moment };
                 result = trial.run(hash, execution, &mut summary);
             }
         }
@@ -136,12 +131,7 @@ impl Trial<'_> {
         let Some(known) = customer_of(&bucket, self.workspace, &execution.customer) else {
             return Ok(());
         };
-        let CheckedMigration {
-            old,
-            new,
-            migration,
-            ..
-        } = self.checked;
+        let CheckedMigration { old, new, migration, .. } = self.checked;
         let customer = self.customer(hash, known)?;
         let id = execution.id(self.workspace);
         let filled = match Backfill::new(migration, (old, new), execution, &customer) {

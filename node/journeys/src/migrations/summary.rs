@@ -67,11 +67,8 @@ impl Summary {
 
     /// The counts, without the descriptions that [`merge`] adds.
     pub fn finish(self, at_least: bool) -> v1::PlanMigrationResponse {
-        let stage = |(stage, executions)| v1::MigrationStage {
-            stage,
-            executions,
-            ..Default::default()
-        };
+        let stage =
+            |(stage, executions)| v1::MigrationStage { stage, executions, ..Default::default() };
         let timer = |((_, place), row): ((bool, String), v1::MigrationTimer)| v1::MigrationTimer {
             place,
             ..row
@@ -139,23 +136,15 @@ pub(super) fn merge(
         });
     }
     let in_use = occupied.iter().filter(|(_, executions)| **executions > 0);
-    plan.losses = in_use
-        .flat_map(|(stage, _)| losses(versions, stage))
-        .collect();
+    plan.losses = in_use.flat_map(|(stage, _)| losses(versions, stage)).collect();
     plan.losses.sort();
     plan.losses.dedup();
     for stage in &versions.new.stages {
-        plan.targets.push(v1::MigrationTarget {
-            stage: stage.name.clone(),
-            can_wait: can_wait_in(stage),
-        });
+        plan.targets
+            .push(v1::MigrationTarget { stage: stage.name.clone(), can_wait: can_wait_in(stage) });
     }
     for timer in &mut plan.timers {
-        let compiled = if timer.dropped > 0 {
-            versions.old
-        } else {
-            versions.new
-        };
+        let compiled = if timer.dropped > 0 { versions.old } else { versions.new };
         timer.description = describe_timer(compiled, &timer.place).unwrap_or_default();
     }
     plan

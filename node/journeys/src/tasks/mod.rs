@@ -86,10 +86,7 @@ fn of_shard(
     best: &Mutex<BTreeSet<(Rank, String)>>,
 ) -> Vec<v1::Task> {
     let rank = |item: &WorkItem| {
-        (
-            item.times.due.unwrap_or(i64::MAX),
-            item.times.opened.unwrap_or_default(),
-        )
+        (item.times.due.unwrap_or(i64::MAX), item.times.opened.unwrap_or_default())
     };
     let (mut items, mut tasks) = (shard.work.tasks(space), Vec::new());
     items.retain(|item| request.queue.is_empty() || item.to == request.queue);
@@ -150,12 +147,7 @@ fn command(execution: v1::ExecutionRef, [id, actor, reason]: [&str; 3]) -> v1::C
         execution: Some(execution),
         id: id.to_owned(),
         actor: actor.to_owned(),
-        reason: if reason.is_empty() {
-            "their task"
-        } else {
-            reason
-        }
-        .to_owned(),
+        reason: if reason.is_empty() { "their task" } else { reason }.to_owned(),
         expected_visit: None,
     }
 }
@@ -177,11 +169,7 @@ impl TasksService {
             reading(move || {
                 let mut tasks = of_shard(&shard, &space, &request, &best);
                 let more = first(&mut tasks, most);
-                Ok(v1::ListTasksResponse {
-                    tasks,
-                    more,
-                    missing_shards: Vec::new(),
-                })
+                Ok(v1::ListTasksResponse { tasks, more, missing_shards: Vec::new() })
             })
         };
         let (parts, missing_shards) =
@@ -189,11 +177,7 @@ impl TasksService {
         let mut more = parts.iter().any(|part| part.more);
         let mut tasks = parts.into_iter().flat_map(|part| part.tasks).collect();
         more |= first(&mut tasks, most);
-        Ok(v1::ListTasksResponse {
-            tasks,
-            more,
-            missing_shards,
-        })
+        Ok(v1::ListTasksResponse { tasks, more, missing_shards })
     }
 
     pub(crate) async fn claim(
@@ -203,17 +187,10 @@ impl TasksService {
     ) -> Result<v1::CommandResponse, Status> {
         let (execution, action) = named(&request.workspace, &request.id)?;
         let to = request.to.clone();
-        let command = command(
-            execution,
-            [&request.request_id, &request.actor, &request.reason],
-        );
+        let command = command(execution, [&request.request_id, &request.actor, &request.reason]);
         let order = Order::of(Some(command), CommandKind::ClaimTask { action, to })?;
-        let executions = ExecutionsService {
-            api: self.api.clone(),
-        };
-        executions
-            .command(&call, &order, &request, rpc::tasks::Claim)
-            .await
+        let executions = ExecutionsService { api: self.api.clone() };
+        executions.command(&call, &order, &request, rpc::tasks::Claim).await
     }
 
     pub(crate) async fn complete(
@@ -223,17 +200,10 @@ impl TasksService {
     ) -> Result<v1::CommandResponse, Status> {
         let (execution, action) = named(&request.workspace, &request.id)?;
         let what = completion(action, &request.result, &request.failed, &request.reason)?;
-        let command = command(
-            execution,
-            [&request.request_id, &request.actor, &request.reason],
-        );
+        let command = command(execution, [&request.request_id, &request.actor, &request.reason]);
         let order = Order::of(Some(command), what)?;
-        let executions = ExecutionsService {
-            api: self.api.clone(),
-        };
-        executions
-            .command(&call, &order, &request, rpc::tasks::Complete)
-            .await
+        let executions = ExecutionsService { api: self.api.clone() };
+        executions.command(&call, &order, &request, rpc::tasks::Complete).await
     }
 }
 

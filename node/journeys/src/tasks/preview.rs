@@ -41,10 +41,7 @@ fn predict(
         JourneyState::Held | JourneyState::Dropped => Gate::Held,
         JourneyState::Active | JourneyState::Draining => Gate::Open,
     };
-    let moment = Moment {
-        gate,
-        ..Moment::now(sojourn_engine::clock::wall())
-    };
+    let moment = Moment { gate, ..Moment::now(sojourn_engine::clock::wall()) };
     let after = task::preview(&compiled, before, &found.customer.customer, what, moment)
         .map_err(|refusal| status_of(Reply::Refused(refusal.text)))?;
     let stage = compiled.stages.iter().find(|s| s.name == after.visit.stage);

@@ -52,11 +52,7 @@ const PAUSE: Duration = Duration::from_secs(1);
 service!(WorkersService);
 
 fn lease(ms: u32) -> Span {
-    let ms = if ms == 0 {
-        LEASE_MS
-    } else {
-        ms.min(LEASE_MS_MOST)
-    };
+    let ms = if ms == 0 { LEASE_MS } else { ms.min(LEASE_MS_MOST) };
     Span(i64::from(ms) * 1_000)
 }
 
@@ -96,16 +92,11 @@ async fn find_call(
         // A pointer may have been evicted.
         None => {
             let shard = shard.clone();
-            reading(move || read::bucket(&*shard, hash).map_err(|e| unreadable(&e)))
-                .await?
-                .0
+            reading(move || read::bucket(&*shard, hash).map_err(|e| unreadable(&e))).await?.0
         }
     };
     let mut records = bucket.iter().filter(|c| c.workspace == workspace);
-    if let Some(to) = records
-        .clone()
-        .find_map(|c| c.linking.moved_to(id.execution))
-    {
+    if let Some(to) = records.clone().find_map(|c| c.linking.moved_to(id.execution)) {
         let (hash, execution) = (customer_hash(workspace, to), Some(id.execution));
         return Err(moved(Location { hash, execution }));
     }
@@ -183,9 +174,7 @@ impl WorkersService {
             let take = || shard.work.take(space, &request.names, room, until);
             let items = shard.context.if_sending(space, take).unwrap_or_default();
             taken.extend(
-                items
-                    .into_iter()
-                    .map(|item| hand_out(&self.api, shard.clone(), item, until)),
+                items.into_iter().map(|item| hand_out(&self.api, shard.clone(), item, until)),
             );
         }
         let calls = futures::future::join_all(taken).await;
@@ -204,10 +193,7 @@ impl WorkersService {
         call: &CallContext,
         request: &v1::TakeCallsRequest,
     ) -> Result<v1::TakeCallsResponse, Status> {
-        self.api
-            .owners
-            .forward(node, call, request, rpc::workers::Take)
-            .await
+        self.api.owners.forward(node, call, request, rpc::workers::Take).await
     }
 
     /// Takes the available calls from all nodes.
@@ -270,10 +256,7 @@ impl WorkersService {
         let others = self.api.owners.others().into_iter().map(|node| {
             let look = &look;
             Box::pin(async move {
-                let waiting = CallContext {
-                    until: until + PAUSE,
-                    ..*call
-                };
+                let waiting = CallContext { until: until + PAUSE, ..*call };
                 match self.ask(node, &waiting, look).await {
                     Ok(answer) if answer.some => {}
                     Ok(_) => std::future::pending().await,
@@ -351,9 +334,7 @@ impl WorkersService {
             let here = |shard| self.settle_here(shard, hash, &call, request);
             let (shard, method) = (self.api.shards.of(hash), rpc::workers::Settle);
             let owners = &self.api.owners;
-            owners
-                .at_owner(&call, Kind::Change, shard, request, here, method)
-                .await
+            owners.at_owner(&call, Kind::Change, shard, request, here, method).await
         };
         follow(call, id.execution.customer, attempt).await
     }

@@ -29,16 +29,10 @@ impl WorkersService {
         let first = incoming.next().await.transpose()?;
         let Some(Some(v1::work_request::What::Subscribe(mut subscribe))) = first.map(|f| f.what)
         else {
-            return Err(errors::invalid_field(
-                "subscribe",
-                "it must be the first message",
-            ));
+            return Err(errors::invalid_field("subscribe", "it must be the first message"));
         };
         if subscribe.workspace.is_empty() {
-            subscribe.workspace = call
-                .caller
-                .own_workspace(&self.api.catalog.access())
-                .to_owned();
+            subscribe.workspace = call.caller.own_workspace(&self.api.catalog.access()).to_owned();
         }
         let admission = Admission {
             caller: call.caller,
@@ -50,11 +44,7 @@ impl WorkersService {
         checked(&subscribe.names)?;
         let (answers, stream) = mpsc::channel(16);
         let service = self.clone();
-        tokio::spawn(async move {
-            service
-                .serve_worker(call, subscribe, incoming, answers)
-                .await
-        });
+        tokio::spawn(async move { service.serve_worker(call, subscribe, incoming, answers).await });
         let stream = tokio_stream::wrappers::ReceiverStream::new(stream)
             .map(|response| response.map(Encoded::from));
         Ok(until_lapsed(Box::pin(stream), &self.api, admission))
@@ -71,11 +61,7 @@ impl WorkersService {
         let capacity = (subscribe.capacity as usize).clamp(1, MOST);
         // Unanswered calls count even after their leases expire, since the worker is still busy with them or hung.
         let mut has: HashSet<String> = HashSet::new();
-        let say = async |what| {
-            answers
-                .send(Ok(v1::WorkResponse { what: Some(what) }))
-                .await
-        };
+        let say = async |what| answers.send(Ok(v1::WorkResponse { what: Some(what) })).await;
         let membership = &self.api.membership;
         let mut busy = None;
         loop {
@@ -127,16 +113,12 @@ impl WorkersService {
             };
             let Some(Ok(v1::WorkRequest { what: Some(what) })) = message else {
                 // The worker has disconnected or sent an invalid message.
-                return self
-                    .give_back(&opened.renewed(Instant::now()), &subscribe, has)
-                    .await;
+                return self.give_back(&opened.renewed(Instant::now()), &subscribe, has).await;
             };
             let v1::work_request::What::Result(given) = what else {
                 let again = errors::invalid_field("subscribe", "it was already sent");
                 let _ = answers.send(Err(again)).await;
-                return self
-                    .give_back(&opened.renewed(Instant::now()), &subscribe, has)
-                    .await;
+                return self.give_back(&opened.renewed(Instant::now()), &subscribe, has).await;
             };
             if !matches!(given.what, Some(Came::ExtendMs(_))) {
                 has.remove(&given.id);
@@ -150,16 +132,11 @@ impl WorkersService {
             let call = opened.renewed(Instant::now());
             let settled = match self.settled(&call, &request).await {
                 Ok(settled) => settled,
-                Err(status) => v1::SettleCallResponse {
-                    id,
-                    accepted: false,
-                    why: status.message().to_owned(),
-                },
+                Err(status) => {
+                    v1::SettleCallResponse { id, accepted: false, why: status.message().to_owned() }
+                }
             };
-            if say(v1::work_response::What::Settled(settled))
-                .await
-                .is_err()
-            {
+            if say(v1::work_response::What::Settled(settled)).await.is_err() {
                 return self.give_back(&call, &subscribe, has).await;
             }
         }
@@ -170,10 +147,7 @@ impl WorkersService {
         for id in has {
             let request = v1::SettleCallRequest {
                 workspace: subscribe.workspace.clone(),
-                result: Some(v1::CallResult {
-                    id,
-                    what: Some(Came::ExtendMs(0)),
-                }),
+                result: Some(v1::CallResult { id, what: Some(Came::ExtendMs(0)) }),
                 worker: subscribe.worker.clone(),
             };
             // If this fails, the lease expires anyway.

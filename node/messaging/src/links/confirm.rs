@@ -32,11 +32,7 @@ pub(super) async fn page(
     };
     let visit = Visit::of(api, link).await;
     let Some(topic) = visit.policy.topic(&topic) else {
-        return notice(
-            StatusCode::NOT_FOUND,
-            "This subscription is not available",
-            "",
-        );
+        return notice(StatusCode::NOT_FOUND, "This subscription is not available", "");
     };
     let confirms = method == Method::POST && body.trim_ascii() == b"action=confirm";
     let mut page = Page::new(&visit, &headers);

@@ -54,11 +54,8 @@ impl Origin {
         let current = self.sender.as_ref().map(|sender| sender.version);
         let version = link.text("version").parse().ok().or(current)?;
         let view = api.catalog.newest();
-        let compiled = Catalog::version(
-            view.workspace(&link.workspace)?,
-            &link.text("journey"),
-            version,
-        )?;
+        let compiled =
+            Catalog::version(view.workspace(&link.workspace)?, &link.text("journey"), version)?;
         let action = action_at(&compiled, &link.text("place"))?;
         Some(Reader::of(action, &self.customer, &link.text("to")))
     }
@@ -68,22 +65,15 @@ impl Origin {
 pub(super) async fn recorded_address(api: &Arc<ApiContext>, link: &MailLink) -> Option<String> {
     let number: u64 = link.key.split('.').nth(1)?.parse().ok()?;
     let service = ExecutionsService { api: api.clone() };
-    let mut request = v1::TimelineRequest {
-        execution: Some(execution_of(link)),
-        ..Default::default()
-    };
+    let mut request =
+        v1::TimelineRequest { execution: Some(execution_of(link)), ..Default::default() };
     loop {
-        let page = service
-            .timeline(CallContext::internal(), request.clone())
-            .await
-            .ok()?;
+        let page = service.timeline(CallContext::internal(), request.clone()).await.ok()?;
         let parts = page.entries.into_iter().flat_map(|entry| entry.parts);
-        let found = parts
-            .flat_map(|part| part.events)
-            .find_map(|event| match event.what {
-                Some(v1::event::What::Action(action)) if event.number == number => Some(action.to),
-                _ => None,
-            });
+        let found = parts.flat_map(|part| part.events).find_map(|event| match event.what {
+            Some(v1::event::What::Action(action)) if event.number == number => Some(action.to),
+            _ => None,
+        });
         if found.is_some() || page.next_page_token.is_empty() {
             return found;
         }
@@ -100,10 +90,7 @@ fn execution_of(link: &MailLink) -> v1::ExecutionRef {
 }
 
 async fn sender(api: &Arc<ApiContext>, link: &MailLink) -> Result<Option<v1::Execution>, Status> {
-    let request = v1::GetExecutionRequest {
-        execution: Some(execution_of(link)),
-        options: None,
-    };
+    let request = v1::GetExecutionRequest { execution: Some(execution_of(link)), options: None };
     let service = ExecutionsService { api: api.clone() };
     match service.get(CallContext::internal(), request).await {
         Ok(found) => Ok(found.execution),

@@ -27,9 +27,7 @@ pub(super) struct Page<'a> {
 impl<'a> Page<'a> {
     pub fn new(visit: &'a Visit, headers: &HeaderMap) -> Page<'a> {
         let own = visit.customer().and_then(language::of_customer);
-        let browser = headers
-            .get(header::ACCEPT_LANGUAGE)
-            .and_then(|value| value.to_str().ok());
+        let browser = headers.get(header::ACCEPT_LANGUAGE).and_then(|value| value.to_str().ok());
         let mut tags = Vec::from_iter(own);
         tags.extend(accepted(browser.unwrap_or_default()));
         tags.extend(default_language(visit));
@@ -58,20 +56,14 @@ impl<'a> Page<'a> {
 
     /// Adds a button that posts these fields.
     pub fn button(&mut self, label: &str, fields: &[(String, String)]) {
-        let inputs: String = fields
-            .iter()
-            .map(|(name, value)| hidden(name, value))
-            .collect();
+        let inputs: String = fields.iter().map(|(name, value)| hidden(name, value)).collect();
         self.form(&inputs, label);
     }
 
     /// Adds a checkbox for each topic. The form says which were ticked, so that saving changes only what the reader changed.
     pub fn topics(&mut self, topics: &[(&Topic, bool)]) {
-        let mut html = format!(
-            "{}<fieldset><legend>{}</legend>",
-            hidden("action", "save"),
-            self.words.choose
-        );
+        let mut html =
+            format!("{}<fieldset><legend>{}</legend>", hidden("action", "save"), self.words.choose);
         for (topic, is_subscribed) in topics {
             let language = self.language_of(topic);
             if *is_subscribed {
@@ -89,11 +81,7 @@ impl<'a> Page<'a> {
     }
 
     fn form(&mut self, content: &str, label: &str) {
-        let class = if self.forms.is_empty() {
-            " class=\"primary\""
-        } else {
-            ""
-        };
+        let class = if self.forms.is_empty() { " class=\"primary\"" } else { "" };
         self.forms +=
             &format!("<form method=\"post\">{content}<button{class}>{label}</button></form>\n");
     }
@@ -101,24 +89,15 @@ impl<'a> Page<'a> {
     pub fn respond(self, status: StatusCode, heading: &str) -> Response {
         let (actions, link) = (&self.visit.api.actions, &self.visit.link);
         let language = Some(self.language.as_str()).filter(|tag| !tag.is_empty());
-        let brand = actions
-            .templates(&link.workspace)
-            .brand(&link.text("template"), language);
-        let name = brand
-            .name
-            .or_else(|| actions.relay_for(&link.workspace)?.from().name.clone());
+        let brand = actions.templates(&link.workspace).brand(&link.text("template"), language);
+        let name = brand.name.or_else(|| actions.relay_for(&link.workspace)?.from().name.clone());
         let name = escape_html(&name.unwrap_or_default());
         let sender = match &brand.logo {
             Some(url) => format!("<img src=\"{}\" alt=\"{name}\">", escape_html(url)),
             None => name,
         };
         let colour = brand.colour.as_deref().unwrap_or(DEFAULT_COLOUR);
-        let Wording {
-            language,
-            direction,
-            required,
-            ..
-        } = self.words;
+        let Wording { language, direction, required, .. } = self.words;
         let footnote = match self.has_footnote {
             true => format!("<small>{required}</small>"),
             false => String::new(),
@@ -147,14 +126,9 @@ fn default_language(visit: &Visit) -> Option<String> {
     let (catalog, link) = (&visit.api.catalog, &visit.link);
     let of_journey = || {
         let (view, version) = (catalog.newest(), link.text("version").parse().ok()?);
-        let compiled = Catalog::version(
-            view.workspace(&link.workspace)?,
-            &link.text("journey"),
-            version,
-        )?;
-        compiled
-            .base
-            .language_for(&Customer::new(link.customer.clone()))
+        let compiled =
+            Catalog::version(view.workspace(&link.workspace)?, &link.text("journey"), version)?;
+        compiled.base.language_for(&Customer::new(link.customer.clone()))
     };
     of_journey()
         .or_else(|| language::normalize(&catalog.state().workspaces.get(&link.workspace)?.locale))

@@ -28,42 +28,27 @@ impl Form {
 
     fn read(body: &[u8]) -> Form {
         let text = String::from_utf8_lossy(body);
-        let pairs = text
-            .split('&')
-            .filter_map(|pair| pair.split_once('='))
-            .take(FORM_FIELDS);
-        Form(
-            pairs
-                .map(|(name, value)| (name.to_owned(), value.trim().to_owned()))
-                .collect(),
-        )
+        let pairs = text.split('&').filter_map(|pair| pair.split_once('=')).take(FORM_FIELDS);
+        Form(pairs.map(|(name, value)| (name.to_owned(), value.trim().to_owned())).collect())
     }
 
     fn with(mut self, name: &str, values: impl IntoIterator<Item = String>) -> Form {
-        self.0
-            .extend(values.into_iter().map(|value| (name.to_owned(), value)));
+        self.0.extend(values.into_iter().map(|value| (name.to_owned(), value)));
         self
     }
 
     fn get(&self, name: &str) -> Option<&str> {
-        self.0
-            .iter()
-            .find(|field| field.0 == name)
-            .map(|field| field.1.as_str())
+        self.0.iter().find(|field| field.0 == name).map(|field| field.1.as_str())
     }
 
     fn has(&self, name: &str, topic: &str) -> bool {
-        self.0
-            .iter()
-            .any(|field| field.0 == name && field.1 == topic)
+        self.0.iter().any(|field| field.0 == name && field.1 == topic)
     }
 }
 
 /// The names of the topics that pass a test of their name and of whether the reader gets them.
 fn select(topics: &[(&Topic, bool)], test: impl Fn(&str, bool) -> bool) -> Vec<String> {
-    let chosen = topics
-        .iter()
-        .filter(|(topic, gets)| test(&topic.topic, *gets));
+    let chosen = topics.iter().filter(|(topic, gets)| test(&topic.topic, *gets));
     chosen.map(|(topic, _)| topic.topic.clone()).collect()
 }
 
@@ -130,22 +115,15 @@ pub async fn submit(
         (Some("save" | "undo" | "undo_all"), _) if !visit.is_complete => Err(unknown_customer()),
         (Some("save"), _) => save(&visit, &form, &mut page).await,
         (Some("undo"), _) => undo(&visit, &form, &page).await,
-        (Some("undo_all"), _) => visit
-            .undo_opt_out()
-            .await
-            .map(|done| outcome(&page, done, page.words.undone)),
-        (Some("all"), _) | (_, None) => visit
-            .opt_out()
-            .await
-            .map(|()| outcome(&page, true, page.words.left_all)),
+        (Some("undo_all"), _) => {
+            visit.undo_opt_out().await.map(|done| outcome(&page, done, page.words.undone))
+        }
+        (Some("all"), _) | (_, None) => {
+            visit.opt_out().await.map(|()| outcome(&page, true, page.words.left_all))
+        }
         (_, Some(topic)) => leave(&visit, topic, &mut page).await,
     };
-    match result.and_then(|done| {
-        visit
-            .is_complete
-            .then_some(done)
-            .ok_or_else(unknown_customer)
-    }) {
+    match result.and_then(|done| visit.is_complete.then_some(done).ok_or_else(unknown_customer)) {
         Ok((status, heading)) => {
             // The change has been made, even if the forms for further changes cannot be shown.
             let _ = add_settings(&visit, &mut page).await;
@@ -204,29 +182,20 @@ async fn leave(visit: &Visit, topic: &Topic, page: &mut Page<'_>) -> Result<Outc
     let before = visit.topics().await.unwrap_or_default();
     let at = visit.leave(std::slice::from_ref(&topic.topic)).await?;
     // If they had already left, an undo would lift that earlier opt-out.
-    add_undo(
-        page,
-        select(&before, |name, gets| gets && name == topic.topic),
-        at,
-        Vec::new(),
-    );
+    add_undo(page, select(&before, |name, gets| gets && name == topic.topic), at, Vec::new());
     Ok((StatusCode::OK, page.about(page.words.left_topic, topic)))
 }
 
 async fn save(visit: &Visit, form: &Form, page: &mut Page<'_>) -> Result<Outcome, Status> {
     let before = visit.topics().await?;
-    let left = select(&before, |name, gets| {
-        gets && form.has("was", name) && !form.has("topic", name)
-    });
-    let wanted = select(&before, |name, gets| {
-        !gets && !form.has("was", name) && form.has("topic", name)
-    });
+    let left =
+        select(&before, |name, gets| gets && form.has("was", name) && !form.has("topic", name));
+    let wanted =
+        select(&before, |name, gets| !gets && !form.has("was", name) && form.has("topic", name));
     let at = visit.leave(&left).await?;
     visit.join(&wanted).await?;
     let after = visit.topics().await?;
-    let joined = select(&after, |name, gets| {
-        gets && wanted.iter().any(|topic| topic == name)
-    });
+    let joined = select(&after, |name, gets| gets && wanted.iter().any(|topic| topic == name));
     let is_done = joined.len() == wanted.len();
     add_undo(page, left, at, joined);
     Ok(outcome(page, is_done, page.words.saved))

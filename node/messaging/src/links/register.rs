@@ -14,20 +14,11 @@ pub(crate) fn register(registry: &mut Registry<'_>) {
     let routes = Router::new()
         .route("/mail/o/{token}", get(opened))
         .route("/mail/c/{token}", get(clicked))
-        .route(
-            "/mail/i/{workspace}/{token}/{name}",
-            get(crate::pictures::serve),
-        )
+        .route("/mail/i/{workspace}/{token}/{name}", get(crate::pictures::serve))
         .route(PREVIEW_PATH, get(preview).post(preview))
-        .route(
-            "/mail/u/{token}",
-            get(preferences::show).post(preferences::submit),
-        )
+        .route("/mail/u/{token}", get(preferences::show).post(preferences::submit))
         .route(&format!("{PREVIEW_PATH}/subscribe/{{topic}}"), get(preview))
-        .route(
-            "/mail/u/{token}/subscribe/{topic}",
-            get(confirm::page).post(confirm::page),
-        )
+        .route("/mail/u/{token}/subscribe/{topic}", get(confirm::page).post(confirm::page))
         .with_state(api.clone());
     // Each link is signed, and only someone who has a picture can guess its URL.
     let rule = ("/mail/*", Rule::Public);

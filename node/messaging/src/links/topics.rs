@@ -20,13 +20,7 @@ impl Visit {
         }
         let mut who = self.customer().map(Subscriber::of).unwrap_or_default();
         who.addresses.extend(self.address.clone());
-        let all = choices(
-            &self.api,
-            &CallContext::internal(),
-            &self.link.workspace,
-            &who,
-        )
-        .await?;
+        let all = choices(&self.api, &CallContext::internal(), &self.link.workspace, &who).await?;
         let offered = all.iter().filter_map(|choice| {
             let topic = self.policy.topic(&choice.topic)?;
             if self.customer().is_some() {
@@ -41,10 +35,7 @@ impl Visit {
 
     /// Unsubscribes the reader from topics, and returns the time of the opt-outs, which an undo needs.
     pub async fn leave(&self, topics: &[String]) -> Result<Option<i64>, Status> {
-        let request = SetTopicsRequest {
-            unsubscribe: topics.to_vec(),
-            ..Default::default()
-        };
+        let request = SetTopicsRequest { unsubscribe: topics.to_vec(), ..Default::default() };
         let after = self.change(self.reader(), request).await?;
         if topics.contains(&self.link.text("topic")) {
             self.count_opt_out().await;
@@ -71,27 +62,19 @@ impl Visit {
                 if customer.address(EMAIL).is_none()
                     || is_own_address(&self.link.text("to"), customer) =>
             {
-                let linked = customer
-                    .owned()
-                    .filter(|identifier| identifier.name == EMAIL);
+                let linked = customer.owned().filter(|identifier| identifier.name == EMAIL);
                 who.addresses
                     .extend(linked.filter_map(|identifier| normalize(&identifier.value).ok()));
             }
             _ => who.identifiers.clear(),
         }
-        let request = SetTopicsRequest {
-            subscribe: topics.to_vec(),
-            ..Default::default()
-        };
+        let request = SetTopicsRequest { subscribe: topics.to_vec(), ..Default::default() };
         self.change(who, request).await.map(drop)
     }
 
     /// The address that received the email, and the customer's identifiers if it went to them.
     fn reader(&self) -> Subscriber {
-        let identifiers = self
-            .customer()
-            .into_iter()
-            .flat_map(|customer| customer.owned());
+        let identifiers = self.customer().into_iter().flat_map(|customer| customer.owned());
         Subscriber {
             identifiers: identifiers.cloned().collect(),
             addresses: self.listed_address.iter().cloned().collect(),
@@ -109,18 +92,8 @@ impl Visit {
         request.workspace.clone_from(&self.link.workspace);
         READER.clone_into(&mut request.actor);
         let after = set(&self.api, &CallContext::internal(), &who, &request).await?;
-        if let Some(recipient) = self
-            .recipient
-            .as_ref()
-            .filter(|_| !who.identifiers.is_empty())
-        {
-            announce(
-                &self.api,
-                (&recipient.key, recipient.known_since),
-                &request,
-                &after,
-            )
-            .await;
+        if let Some(recipient) = self.recipient.as_ref().filter(|_| !who.identifiers.is_empty()) {
+            announce(&self.api, (&recipient.key, recipient.known_since), &request, &after).await;
         }
         Ok(after)
     }

@@ -79,18 +79,15 @@ impl Visit {
             facts.extend(stated.map(|at| at.0.to_string()));
             facts.extend(customer.owned().map(ToString::to_string));
         }
-        format!(
-            "made by the reader (ref. {:08x})",
-            xxh3_64(facts.join("\n").as_bytes()) as u32
-        )
+        format!("made by the reader (ref. {:08x})", xxh3_64(facts.join("\n").as_bytes()) as u32)
     }
 
     /// The receiving customer as they are now.
     pub async fn current(&self) -> Result<Option<Arc<Customer>>, Status> {
         match self.customer() {
-            Some(customer) => resolve(&self.api, &self.link.workspace, &customer.key)
-                .await
-                .map(Some),
+            Some(customer) => {
+                resolve(&self.api, &self.link.workspace, &customer.key).await.map(Some)
+            }
             None => Ok(None),
         }
     }
@@ -116,15 +113,8 @@ impl Visit {
         }
         if let Some(address) = &self.listed_address {
             let call = CallContext::internal();
-            opt_out_with_note(
-                &self.api,
-                &call,
-                &self.link.workspace,
-                address,
-                READER,
-                note,
-            )
-            .await?;
+            opt_out_with_note(&self.api, &call, &self.link.workspace, address, READER, note)
+                .await?;
         }
         self.count_opt_out().await;
         recorded
@@ -171,17 +161,13 @@ impl Visit {
             time: undone,
             identifiers: vec![identifier_to(&recipient.key)],
             data: Value::Map(self.link.about.clone()).to_json().into(),
-            attributes: serde_json::json!({ "unsubscribed": undone.is_none() })
-                .to_string()
-                .into(),
+            attributes: serde_json::json!({ "unsubscribed": undone.is_none() }).to_string().into(),
             unless_erased_since: Some(recipient.known_since.0),
             ..v1::Signal::default()
         };
         match send_own(&self.api, &self.link.workspace, signal).await {
             true => Ok(()),
-            false => Err(Status::unavailable(
-                "the customer's record could not be updated",
-            )),
+            false => Err(Status::unavailable("the customer's record could not be updated")),
         }
     }
 }

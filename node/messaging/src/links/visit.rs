@@ -74,10 +74,8 @@ impl Visit {
         let origin = Origin::of(&self.api, &self.link).await?;
         // The list also hashes the addresses that it knows to be erased, which covers an erasure that is in progress.
         if origin.sender.is_none() && self.was_erased(&self.link.customer, Time(0)) {
-            self.listed_address = self
-                .address
-                .as_ref()
-                .map(|address| hashed_address(&self.link.workspace, address));
+            self.listed_address =
+                self.address.as_ref().map(|address| hashed_address(&self.link.workspace, address));
         }
         let Some((key, known_since)) = self.receiving_customer(&origin) else {
             return Ok(());
@@ -89,21 +87,14 @@ impl Visit {
         } else {
             Some(resolve(&self.api, &self.link.workspace, &key).await?)
         };
-        self.recipient = Some(Recipient {
-            key,
-            known_since,
-            customer,
-        });
+        self.recipient = Some(Recipient { key, known_since, customer });
         Ok(())
     }
 
     fn was_erased(&self, key: &Identifier, since: Time) -> bool {
         let record = RecordId::of(&self.link.workspace, key).to_string();
         let state = self.api.catalog.state();
-        state
-            .erasures
-            .of_record(&record)
-            .any(|erasure| erasure.at >= since.0)
+        state.erasures.of_record(&record).any(|erasure| erasure.at >= since.0)
     }
 
     fn receiving_customer(&self, origin: &Origin) -> Option<(Identifier, Time)> {

@@ -30,8 +30,7 @@ impl Wording {
     pub fn choose(tags: &[String]) -> &'static Wording {
         let found = tags.iter().find_map(|tag| {
             let language = tag.split('-').next()?;
-            ALL.iter()
-                .find(|wording| wording.language.eq_ignore_ascii_case(language))
+            ALL.iter().find(|wording| wording.language.eq_ignore_ascii_case(language))
         });
         found.unwrap_or(&ALL[0])
     }
@@ -42,15 +41,12 @@ const ACCEPTED_LANGUAGES: usize = 16;
 
 /// The tags of an `Accept-Language` header, best first.
 pub(super) fn accepted(header: &str) -> Vec<String> {
-    let ranges = header
-        .split(',')
-        .take(ACCEPTED_LANGUAGES)
-        .filter_map(|range| {
-            let (tag, weight) = range.split_once(';').unwrap_or((range, "q=1"));
-            let weight: f32 = weight.trim().strip_prefix("q=")?.parse().ok()?;
-            let tag = tag.trim();
-            (weight > 0.0 && !["", "*"].contains(&tag)).then(|| (weight, tag.to_owned()))
-        });
+    let ranges = header.split(',').take(ACCEPTED_LANGUAGES).filter_map(|range| {
+        let (tag, weight) = range.split_once(';').unwrap_or((range, "q=1"));
+        let weight: f32 = weight.trim().strip_prefix("q=")?.parse().ok()?;
+        let tag = tag.trim();
+        (weight > 0.0 && !["", "*"].contains(&tag)).then(|| (weight, tag.to_owned()))
+    });
     let mut ranges: Vec<(f32, String)> = ranges.collect();
     ranges.sort_by(|a, b| b.0.total_cmp(&a.0));
     ranges.into_iter().map(|(_, tag)| tag).collect()

@@ -44,18 +44,13 @@ fn validate(name: &str, data: &[u8]) -> Result<(), Status> {
         return Err(invalid_field("data", "expected a PNG, JPEG or GIF picture"));
     }
     if data.len() > PICTURE_BYTES {
-        let why = format!(
-            "the picture is larger than {} MiB; scale it down",
-            PICTURE_BYTES >> 20
-        );
+        let why = format!("the picture is larger than {} MiB; scale it down", PICTURE_BYTES >> 20);
         return Err(invalid_field("data", why));
     }
     let (stem, extension) = name.split_once('.').unwrap_or_default();
     if stem.len() > NAME_BYTES
         || !stem.starts_with(char::is_alphanumeric)
-        || !stem
-            .bytes()
-            .all(|b| matches!(b, b'a'..=b'z' | b'0'..=b'9' | b'_' | b'-'))
+        || !stem.bytes().all(|b| matches!(b, b'a'..=b'z' | b'0'..=b'9' | b'_' | b'-'))
         || !matches!(extension, "png" | "jpg" | "jpeg" | "gif")
     {
         let why = format!(
@@ -99,10 +94,7 @@ impl PicturesService {
         request: v1::ListPicturesRequest,
     ) -> Result<v1::ListPicturesResponse, Status> {
         let all = self.api.catalog.texts(TextKind::Picture);
-        let pictures = all
-            .of(workspace(&request.workspace)?)
-            .map(to_proto)
-            .collect();
+        let pictures = all.of(workspace(&request.workspace)?).map(to_proto).collect();
         Ok(v1::ListPicturesResponse {
             pictures,
             size_limit: PICTURE_BYTES as u32,
@@ -120,10 +112,7 @@ impl PicturesService {
             let why = format!("there is no picture {:?}", request.name);
             return Err(with_reason(Code::NotFound, "not_found", why));
         };
-        Ok(v1::Picture {
-            data: saved.data.clone(),
-            ..to_proto(saved)
-        })
+        Ok(v1::Picture { data: saved.data.clone(), ..to_proto(saved) })
     }
 
     async fn delete(
@@ -140,20 +129,15 @@ impl PicturesService {
             };
             let reference = format!("{}{name}", pictures::SCHEME);
             let templates = catalog.texts(TextKind::Template);
-            if let Some(user) = templates
-                .of(space)
-                .find(|one| one.text.contains(&reference))
-            {
+            if let Some(user) = templates.of(space).find(|one| one.text.contains(&reference)) {
                 return Err(format!(
                     "template `{}` uses {name}; remove the picture from it first",
                     user.journey
                 ));
             }
             let state = catalog.state();
-            for journey in state
-                .journeys
-                .values()
-                .filter(|one| one.workspace == space && !one.deleted)
+            for journey in
+                state.journeys.values().filter(|one| one.workspace == space && !one.deleted)
             {
                 let mut versions = journey.versions.iter();
                 if let Some(user) =
@@ -186,17 +170,12 @@ pub(crate) async fn serve(
     let all = api.catalog.texts(TextKind::Picture);
     let is_deleted =
         matches!(api.catalog.state().workspaces.get(&space), Some(record) if is_closed(record));
-    let Some(picture) = all
-        .get(&space, &name)
-        .filter(|one| one.text == token && !is_deleted)
+    let Some(picture) = all.get(&space, &name).filter(|one| one.text == token && !is_deleted)
     else {
         return (StatusCode::NOT_FOUND, [(header::CACHE_CONTROL, "no-store")]).into_response();
     };
     let headers = [
-        (
-            header::CONTENT_TYPE,
-            media_type(&picture.data).unwrap_or_default(),
-        ),
+        (header::CONTENT_TYPE, media_type(&picture.data).unwrap_or_default()),
         (header::CACHE_CONTROL, "public, max-age=86400"),
         (header::X_CONTENT_TYPE_OPTIONS, "nosniff"),
     ];

@@ -35,13 +35,9 @@ async fn commit(
             return Err(format!("there is no workspace {scope}"));
         }
         let (scope, step) = (scope.to_owned(), choose(state)?);
-        Ok(step
-            .is_some()
-            .then_some(Change::Sending(SendingChange { scope, step })))
+        Ok(step.is_some().then_some(Change::Sending(SendingChange { scope, step })))
     };
-    let changed = api
-        .catalog
-        .change(fields::actor(actor)?, call.left(), prepare);
+    let changed = api.catalog.change(fields::actor(actor)?, call.left(), prepare);
     changed.await.map(drop).map_err(errors::not_changed)
 }
 
@@ -57,10 +53,7 @@ pub(super) async fn pause(
         return Err(errors::invalid_field("reason", expected));
     }
     commit(api, call, scope, actor, |state| {
-        let is_new = state
-            .sending
-            .get(scope)
-            .is_none_or(|pause| pause.only_for_hold);
+        let is_new = state.sending.get(scope).is_none_or(|pause| pause.only_for_hold);
         Ok(is_new.then(|| Step::Pause(reason.to_owned())))
     })
     .await?;
@@ -108,18 +101,12 @@ pub(super) async fn discard(
     journey: &str,
 ) -> Outcome {
     // A discard that cannot finish would keep everyone from resuming.
-    let missing = status::collect(api, call, scope, false)
-        .await
-        .unconfirmed_shards;
+    let missing = status::collect(api, call, scope, false).await.unconfirmed_shards;
     if !missing.is_empty() {
         let text = format!(
             "shards {missing:?} are unavailable, so nothing was discarded; try again when they are back"
         );
-        return Err(errors::with_reason(
-            Code::FailedPrecondition,
-            "refused",
-            text,
-        ));
+        return Err(errors::with_reason(Code::FailedPrecondition, "refused", text));
     }
     commit(api, call, scope, actor, |state| {
         if state.cluster.is_suspended() {

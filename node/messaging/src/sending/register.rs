@@ -25,11 +25,7 @@ pub(crate) fn register(registry: &mut Registry<'_>) -> SendingService {
         DiscardCluster => SendingService::discard_cluster, CatalogOwner, ClusterChange, needs SendingPause;
         GetShard => status::get_shard, Receiver, NodesOnly;
     });
-    let job = Job::restartable(
-        "discard_completion",
-        &service,
-        super::change::finish_discards,
-    );
+    let job = Job::restartable("discard_completion", &service, super::change::finish_discards);
     registry.add_job(job);
     service
 }

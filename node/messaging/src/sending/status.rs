@@ -35,10 +35,7 @@ pub(super) fn pauses(state: &CatalogState, scope: &str) -> v1::SendingStatus {
             status.pauses.push(pause.clone());
         } else if covers(&pause.workspace, scope) {
             // The cluster's discard counts the messages of other workspaces too.
-            status.pauses.push(v1::SendingPause {
-                discard: None,
-                ..pause.clone()
-            });
+            status.pauses.push(v1::SendingPause { discard: None, ..pause.clone() });
         }
     }
     status
@@ -63,18 +60,11 @@ pub(super) async fn collect(
         status.in_flight += part.in_flight;
         status.partial |= part.partial;
         for row in part.waiting {
-            *waiting
-                .entry((row.workspace, row.journey, row.kind))
-                .or_default() += row.count;
+            *waiting.entry((row.workspace, row.journey, row.kind)).or_default() += row.count;
         }
     }
     for ((workspace, journey, kind), count) in waiting {
-        status.waiting.push(v1::WaitingMessages {
-            workspace,
-            journey,
-            kind,
-            count,
-        });
+        status.waiting.push(v1::WaitingMessages { workspace, journey, kind, count });
     }
     status
 }
@@ -162,10 +152,8 @@ async fn ask_shard(
         if let Some(why) = shard.await_catalog(request.catalog, call.until).await {
             return Err(with_reason(Code::Unavailable, errors::NOT_OWNER, why));
         }
-        let mut response = v1::ShardSending {
-            status: None,
-            discarded: shard.discarded(&request.scope),
-        };
+        let mut response =
+            v1::ShardSending { status: None, discarded: shard.discarded(&request.scope) };
         if request.count {
             let (scope, until) = (request.scope.clone(), Instant::now() + call.left() * 3 / 4);
             let template = Some(request.template.clone()).filter(|name| !name.is_empty());
@@ -180,7 +168,5 @@ async fn ask_shard(
         Ok(response)
     };
     let method = rpc::sending::GetShard;
-    api.owners
-        .read(&call, number, request, None, here, method)
-        .await
+    api.owners.read(&call, number, request, None, here, method).await
 }

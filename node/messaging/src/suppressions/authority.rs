@@ -28,11 +28,8 @@ impl ClusterAuthority {
     }
 
     fn call(&self) -> Result<(Arc<ApiContext>, CallContext), String> {
-        let api = self
-            .api
-            .get()
-            .and_then(Weak::upgrade)
-            .ok_or("the node is starting or stopping")?;
+        let api =
+            self.api.get().and_then(Weak::upgrade).ok_or("the node is starting or stopping")?;
         Ok((api, CallContext::internal()))
     }
 }
@@ -45,10 +42,7 @@ impl Authority for ClusterAuthority {
     fn confirm_ownership(&self, shard: u16) -> BoxFuture<'_, Result<(), String>> {
         Box::pin(async move {
             let (api, call) = self.call()?;
-            let replica = api
-                .shards
-                .local(shard)
-                .ok_or("the shard has moved to another node")?;
+            let replica = api.shards.local(shard).ok_or("the shard has moved to another node")?;
             let confirmed = replica.group.read_index(call.until).await;
             confirmed.map(drop).map_err(|error| error.to_string())
         })
@@ -62,9 +56,7 @@ impl Authority for ClusterAuthority {
     ) -> BoxFuture<'a, Result<v1::ConsentListing, String>> {
         Box::pin(async move {
             let (api, call) = self.call()?;
-            super::listing::of(&api, &call, workspace, &who, with_topics)
-                .await
-                .map_err(message)
+            super::listing::of(&api, &call, workspace, &who, with_topics).await.map_err(message)
         })
     }
 
@@ -88,10 +80,7 @@ impl Authority for ClusterAuthority {
                 actor: SOJOURN.to_owned(),
             };
             let mut added = super::add(&api, &call, &request).await.map_err(message)?;
-            added
-                .rejected
-                .pop()
-                .map_or(Ok(()), |rejected| Err(rejected.error))
+            added.rejected.pop().map_or(Ok(()), |rejected| Err(rejected.error))
         })
     }
 
@@ -110,10 +99,7 @@ impl Authority for ClusterAuthority {
                 not_after: Some(entry.at),
                 topic: entry.topic,
             };
-            super::remove(&api, &call, &request)
-                .await
-                .map(drop)
-                .map_err(message)
+            super::remove(&api, &call, &request).await.map(drop).map_err(message)
         })
     }
 }

@@ -68,18 +68,11 @@ pub(super) async fn set(
     let signal = v1::Signal {
         id: format!("consent.{}", clock::wall().0),
         source: "sojourn".to_owned(),
-        r#type: if request.subscribed {
-            SUBSCRIBED_SIGNAL
-        } else {
-            UNSUBSCRIBED_SIGNAL
-        }
-        .to_owned(),
+        r#type: if request.subscribed { SUBSCRIBED_SIGNAL } else { UNSUBSCRIBED_SIGNAL }.to_owned(),
         identifiers: vec![key.clone()],
         data: serde_json::json!({ "actor": by }).to_string().into(),
         // An owner that has not been upgraded yet goes by the attribute alone.
-        attributes: serde_json::json!({ UNSUBSCRIBED: !request.subscribed })
-            .to_string()
-            .into(),
+        attributes: serde_json::json!({ UNSUBSCRIBED: !request.subscribed }).to_string().into(),
         ..v1::Signal::default()
     };
     let (customer, input) =
@@ -95,11 +88,7 @@ pub(super) async fn set(
     }
     let mut response = v1::SetConsentResponse::default();
     // The record's own flag stops text messages, and a later `email.subscribed` could not lift a number's entry.
-    let names: &[&str] = if request.subscribed {
-        &ADDRESSES
-    } else {
-        &[EMAIL]
-    };
+    let names: &[&str] = if request.subscribed { &ADDRESSES } else { &[EMAIL] };
     for address in addresses(api, space, key, names).await? {
         if !request.subscribed {
             opt_out_address(api, call, space, &address, by).await?;
@@ -114,9 +103,7 @@ pub(super) async fn set(
             };
             super::or_empty(super::remove(api, call, &removal).await)?;
         }
-        response
-            .suppressions
-            .extend(entries_of(api, call, space, &address).await?);
+        response.suppressions.extend(entries_of(api, call, space, &address).await?);
     }
     Ok(response)
 }
@@ -142,26 +129,18 @@ async fn addresses(
     key: v1::Identifier,
     names: &[&str],
 ) -> Result<BTreeSet<String>, Status> {
-    let request = v1::GetCustomerRequest {
-        workspace: space.to_owned(),
-        customer: Some(key),
-        options: None,
-    };
-    let mut customer = CustomersService::from(api.clone())
-        .get(CallContext::internal(), request)
-        .await?;
+    let request =
+        v1::GetCustomerRequest { workspace: space.to_owned(), customer: Some(key), options: None };
+    let mut customer =
+        CustomersService::from(api.clone()).get(CallContext::internal(), request).await?;
     let attributes =
-        names.iter().filter_map(
-            |name| match customer.attributes.remove(*name)?.value?.kind? {
-                v1::value::Kind::String(address) => Some(address),
-                v1::value::Kind::Int64(number) => Some(number.to_string()),
-                _ => None,
-            },
-        );
+        names.iter().filter_map(|name| match customer.attributes.remove(*name)?.value?.kind? {
+            v1::value::Kind::String(address) => Some(address),
+            v1::value::Kind::Int64(number) => Some(number.to_string()),
+            _ => None,
+        });
     let identifiers = customer.identifiers.into_iter();
     let identifiers = identifiers.filter(|i| names.contains(&i.name.as_str()));
     let addresses = identifiers.map(|i| i.value).chain(attributes);
-    Ok(addresses
-        .filter_map(|address| normalize(&address).ok())
-        .collect())
+    Ok(addresses.filter_map(|address| normalize(&address).ok()).collect())
 }

@@ -95,9 +95,7 @@ pub(crate) async fn add(
     for (position, given) in (0..).zip(&request.suppressions) {
         match validate(api, call, space, given, by, now) {
             Ok(entry) => valid.push((position, entry)),
-            Err(error) => response
-                .rejected
-                .push(v1::RejectedSuppression { position, error }),
+            Err(error) => response.rejected.push(v1::RejectedSuppression { position, error }),
         }
     }
     let prepare = |state: &CatalogState| {
@@ -132,13 +130,7 @@ pub(crate) async fn add(
                 known.actor == super::READER && known.at > entry.at && by != super::READER
             }) {
                 // The reader's entry now stands for this opt-out too, so they can no longer undo it.
-                changed.insert(
-                    key,
-                    Suppression {
-                        at: own.at + 1,
-                        ..entry
-                    },
-                );
+                changed.insert(key, Suppression { at: own.at + 1, ..entry });
             }
         }
         response.rejected.sort_by_key(|rejected| rejected.position);
@@ -176,11 +168,7 @@ pub(crate) async fn remove(
         removed = entries.len() as u32;
         Ok(change(space, Vec::new(), entries))
     };
-    let list = ListRequest {
-        workspace: space.to_owned(),
-        removes: true,
-        addresses: 1,
-    };
+    let list = ListRequest { workspace: space.to_owned(), removes: true, addresses: 1 };
     let changed = api.catalog.change_list(list, call.until, prepare).await;
     changed.map_err(errors::not_changed)?;
     Ok(v1::RemoveSuppressionResponse { removed })
@@ -203,17 +191,11 @@ pub(super) fn of_one_number(
 ) -> Result<Vec<Suppression>, String> {
     let is_listed = |form: &String| {
         let hashed = hashed_address(space, form);
-        entries
-            .iter()
-            .any(|e| e.address == *form || e.address == hashed)
+        entries.iter().any(|e| e.address == *form || e.address == hashed)
     };
     let forms = state.matching_forms(space, address).into_iter();
-    let numbers: Vec<String> = forms
-        .filter(|f| f.starts_with('+') && is_listed(f))
-        .collect();
-    let same = numbers
-        .first()
-        .map(|first| state.matching_forms(space, first));
+    let numbers: Vec<String> = forms.filter(|f| f.starts_with('+') && is_listed(f)).collect();
+    let same = numbers.first().map(|first| state.matching_forms(space, first));
     if address.starts_with('+') || same.is_none_or(|same| numbers.iter().all(|n| same.contains(n)))
     {
         return Ok(entries);
@@ -221,7 +203,7 @@ pub(super) fn of_one_number(
     entries.retain(|entry| entry.address == address);
     if entries.is_empty() {
         return Err(
-            "the number is listed for several countries; give it with its calling code".to_owned(),
+            "the number is listed for several countries; give it with its calling code".to_owned()
         );
     }
     Ok(entries)
@@ -294,10 +276,7 @@ pub(super) async fn list(
     let is_wanted = move |entry: &Suppression| {
         has_reason(entry, reason) && topic.as_ref().is_none_or(|topic| *topic == entry.topic)
     };
-    let (total, has_topics) = (
-        list.count_for_addresses(space) as u64,
-        list.has_topics(space),
-    );
+    let (total, has_topics) = (list.count_for_addresses(space) as u64, list.has_topics(space));
     let to_page = move |mut entries: Vec<Suppression>| {
         let next = entries.get(size).map(Token::at);
         entries.truncate(size);
@@ -328,11 +307,7 @@ pub(super) async fn list(
     entries.retain(|entry| is_wanted(entry) && entry_key(entry) >= from);
     let (list, space) = (list.clone(), space.to_owned());
     let page = tokio::task::spawn_blocking(move || {
-        entries.extend(
-            list.search(&space, from, reason, &search)
-                .filter(is_wanted)
-                .take(size + 1),
-        );
+        entries.extend(list.search(&space, from, reason, &search).filter(is_wanted).take(size + 1));
         entries.sort_by_cached_key(entry_key);
         to_page(entries)
     });
@@ -348,15 +323,8 @@ fn restored_entries(state: &CatalogState, space: &str, search: &str) -> Vec<Supp
     if state.cluster.restored.is_none() || state.erasures.of_address(&hashed).next().is_some() {
         return Vec::new();
     }
-    let named = |entry| Suppression {
-        address: address.clone(),
-        ..entry
-    };
-    state
-        .suppressions
-        .listed_as(space, &hashed)
-        .map(named)
-        .collect()
+    let named = |entry| Suppression { address: address.clone(), ..entry };
+    state.suppressions.listed_as(space, &hashed).map(named).collect()
 }
 
 sojourn_node_runtime::page_token! {
@@ -379,10 +347,7 @@ impl Token {
     }
 
     fn key(&self) -> EntryKey {
-        let split = self
-            .address
-            .rsplit_once('#')
-            .filter(|(_, topic)| check_name(topic).is_ok());
+        let split = self.address.rsplit_once('#').filter(|(_, topic)| check_name(topic).is_ok());
         let (address, topic) = split.unwrap_or((self.address.as_str(), ""));
         (address.to_owned(), self.reason, topic.to_owned())
     }
@@ -394,10 +359,7 @@ mod tests {
 
     #[test]
     fn page_tokens_keep_their_released_text() {
-        let token = |reason, address: &str| Token {
-            reason,
-            address: address.to_owned(),
-        };
+        let token = |reason, address: &str| Token { reason, address: address.to_owned() };
         page_token::assert_text(token(4, "b@example.org"), "4:b@example.org");
         page_token::assert_text(token(1, "a:b@example.org"), "1:a:b@example.org");
     }

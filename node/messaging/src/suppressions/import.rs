@@ -35,25 +35,17 @@ pub(super) async fn import(
     let bytes = request.file.clone();
     let turn = tokio::time::timeout_at(call.until, api.trials.clone().acquire_owned()).await;
     let Ok(Ok(turn)) = turn else {
-        return Err(errors::overloaded(
-            "overloaded_trials",
-            Duration::from_secs(1),
-        ));
+        return Err(errors::overloaded("overloaded_trials", Duration::from_secs(1)));
     };
     let turn = Arc::new(turn);
-    let mut file = reading(call, &turn, move || {
-        SuppressionFile::from_bytes(bytes, &options)
-    })
-    .await?;
+    let mut file =
+        reading(call, &turn, move || SuppressionFile::from_bytes(bytes, &options)).await?;
     let mut response = v1::ImportSuppressionsResponse {
         consent_columns: file.consent_columns(),
         ..Default::default()
     };
     if request.return_questions
-        && response
-            .consent_columns
-            .iter()
-            .any(|column| !column.question.is_empty())
+        && response.consent_columns.iter().any(|column| !column.question.is_empty())
     {
         return Ok(response);
     }
@@ -84,17 +76,10 @@ pub(super) async fn import(
         response.existing += added.existing;
         let mut rejected = batch.rejected;
         let line = |position: u64| lines.get(position as usize).copied().unwrap_or(0);
-        rejected.extend(
-            added
-                .rejected
-                .into_iter()
-                .map(|r| (line(r.position), r.error)),
-        );
+        rejected.extend(added.rejected.into_iter().map(|r| (line(r.position), r.error)));
         rejected.sort();
         response.rejected_count += rejected.len() as u32;
-        let shown = rejected
-            .into_iter()
-            .take(REJECTED_SHOWN - response.rejected.len());
+        let shown = rejected.into_iter().take(REJECTED_SHOWN - response.rejected.len());
         response
             .rejected
             .extend(shown.map(|(position, error)| v1::RejectedSuppression { position, error }));

@@ -33,15 +33,7 @@ pub(crate) async fn of(
         topics: with_topics,
     };
     let here = || get(api, call, &request);
-    at_catalog_owner(
-        api,
-        call,
-        rpc::suppressions::GetListing,
-        None,
-        &request,
-        here,
-    )
-    .await
+    at_catalog_owner(api, call, rpc::suppressions::GetListing, None, &request, here).await
 }
 
 /// Handles `Suppressions.GetListing`.
@@ -52,12 +44,7 @@ pub(super) async fn get(
 ) -> Result<ConsentListing, Status> {
     entries::catch_up(api, call).await?;
     let who = Subscriber {
-        identifiers: request
-            .identifiers
-            .iter()
-            .cloned()
-            .map(identifier_from)
-            .collect(),
+        identifiers: request.identifiers.iter().cloned().map(identifier_from).collect(),
         addresses: request.addresses.iter().cloned().collect(),
     };
     let space = &request.workspace;
@@ -76,9 +63,7 @@ async fn from_earlier_release(
     let mut listing = api.catalog.state().listing(space, who, None);
     listing.entries.clear();
     for address in &who.addresses {
-        listing
-            .entries
-            .extend(entries_of(api, call, space, address).await?);
+        listing.entries.extend(entries_of(api, call, space, address).await?);
     }
     if with_topics {
         listing.topics = topics::choices(api, call, space, who).await?;

@@ -55,13 +55,7 @@ pub async fn add(
     call: &CallContext,
     request: &v1::AddSuppressionsRequest,
 ) -> Result<v1::AddSuppressionsResponse, Status> {
-    require_topics(
-        api,
-        request
-            .suppressions
-            .iter()
-            .any(|entry| !entry.topic.is_empty()),
-    )?;
+    require_topics(api, request.suppressions.iter().any(|entry| !entry.topic.is_empty()))?;
     let here = || entries::add(api, call, request);
     at_catalog_owner(api, call, rpc::suppressions::Add, NEEDS, request, here).await
 }
@@ -92,13 +86,7 @@ impl SuppressionsService {
         _: &CallContext,
         request: &v1::AddSuppressionsRequest,
     ) -> Result<(), Status> {
-        require_topics(
-            &self.api,
-            request
-                .suppressions
-                .iter()
-                .any(|entry| !entry.topic.is_empty()),
-        )
+        require_topics(&self.api, request.suppressions.iter().any(|entry| !entry.topic.is_empty()))
     }
 
     pub(crate) async fn check_remove(
@@ -114,13 +102,7 @@ impl SuppressionsService {
         call: CallContext,
         request: v1::ListSuppressionsRequest,
     ) -> Result<v1::ListSuppressionsResponse, Status> {
-        require_topics(
-            &self.api,
-            request
-                .topic
-                .as_ref()
-                .is_some_and(|topic| !topic.is_empty()),
-        )?;
+        require_topics(&self.api, request.topic.as_ref().is_some_and(|topic| !topic.is_empty()))?;
         list(&self.api, &call, &request).await
     }
 

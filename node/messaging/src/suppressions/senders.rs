@@ -49,10 +49,7 @@ impl SuppressionsService {
             entry.note = self.listed_note(space, entry).unwrap_or_default();
         }
         let rejected = add(&self.api, &call, &request).await?.rejected;
-        Ok(v1::AddOptOutsResponse {
-            rejected,
-            warning: warning.to_owned(),
-        })
+        Ok(v1::AddOptOutsResponse { rejected, warning: warning.to_owned() })
     }
 
     /// The note of the entry that a later one would replace.

@@ -32,10 +32,7 @@ const NEEDS: Option<Feature> = Some(Feature::Topics);
 
 /// A workspace's contact policy, which is empty if none has been saved.
 pub(crate) fn policy(api: &ApiContext, space: &str) -> Arc<ContactPolicy> {
-    api.actions
-        .contacts
-        .policy(&api.actions, space)
-        .unwrap_or_default()
+    api.actions.contacts.policy(&api.actions, space).unwrap_or_default()
 }
 
 /// The customer that an identifier leads to, who is empty if there is none.
@@ -63,20 +60,11 @@ pub(crate) async fn choices(
 ) -> Result<Vec<TopicChoice>, Status> {
     let here = || async {
         entries::catch_up(api, call).await?;
-        Ok(v1::GetTopicsResponse {
-            topics: local_choices(api, space, who),
-        })
+        Ok(v1::GetTopicsResponse { topics: local_choices(api, space, who) })
     };
     let request = who.request(space);
-    let response = at_catalog_owner(
-        api,
-        call,
-        rpc::suppressions::GetTopics,
-        NEEDS,
-        &request,
-        here,
-    )
-    .await;
+    let response =
+        at_catalog_owner(api, call, rpc::suppressions::GetTopics, NEEDS, &request, here).await;
     match api.catalog.level().has(Feature::Topics) {
         true => Ok(response?.topics),
         false => Ok(or_empty(response)?.topics),
@@ -103,15 +91,8 @@ pub(crate) async fn set(
         ..request.clone()
     };
     let here = || set_here(api, call, who, &request);
-    let response = at_catalog_owner(
-        api,
-        call,
-        rpc::suppressions::SetTopics,
-        NEEDS,
-        &request,
-        here,
-    )
-    .await?;
+    let response =
+        at_catalog_owner(api, call, rpc::suppressions::SetTopics, NEEDS, &request, here).await?;
     Ok(response.topics)
 }
 
@@ -124,10 +105,8 @@ fn journey_using(
 ) -> Option<String> {
     let view = api.catalog.newest();
     let user = view.workspace(space)?.journeys.values().find(|journey| {
-        let versions = journey
-            .versions
-            .values()
-            .filter_map(|version| version.compiled.as_deref().ok());
+        let versions =
+            journey.versions.values().filter_map(|version| version.compiled.as_deref().ok());
         let mut actions = versions.flat_map(|compiled| compiled.actions());
         (!journey.deleted || journey.is_unfinished_broadcast())
             && actions.any(|action| policy.topic_of(&action.options) == Some(topic))
@@ -151,10 +130,7 @@ fn validate(
     request: &v1::SetTopicsRequest,
 ) -> Result<(), Status> {
     if who.identifiers.is_empty() && who.addresses.is_empty() {
-        return Err(errors::invalid_field(
-            "customer",
-            "expected a customer or an address",
-        ));
+        return Err(errors::invalid_field("customer", "expected a customer or an address"));
     }
     for name in &request.unsubscribe {
         check_known(api, space, name).map_err(|why| errors::invalid_field("unsubscribe", why))?;
@@ -198,11 +174,7 @@ async fn set_here(
                 add.push(entries::to_stored(state, space, opt_out));
             }
         }
-        for topic in request
-            .subscribe
-            .iter()
-            .filter(|_| request.undo_at.is_none())
-        {
+        for topic in request.subscribe.iter().filter(|_| request.undo_at.is_none()) {
             // Only the customer's key gets the subscription, so that an unlink cannot pass it to someone else.
             add.extend(keys.first().map(|key| entry(key, JOINED, topic)));
         }
@@ -223,11 +195,7 @@ async fn set_here(
     // Opt-outs come in bursts after a campaign, so they share log entries.
     let changed = if request.subscribe.is_empty() {
         let addresses = (who.identifiers.len() + who.addresses.len()) * request.unsubscribe.len();
-        let list = ListRequest {
-            workspace: space.to_owned(),
-            removes: false,
-            addresses,
-        };
+        let list = ListRequest { workspace: space.to_owned(), removes: false, addresses };
         api.catalog.change_list(list, call.until, prepare).await
     } else {
         let prepare =
@@ -235,9 +203,7 @@ async fn set_here(
         api.catalog.change_unviewed(by, call.left(), prepare).await
     };
     changed.map_err(errors::not_changed)?;
-    Ok(v1::SetTopicsResponse {
-        topics: local_choices(api, space, who),
-    })
+    Ok(v1::SetTopicsResponse { topics: local_choices(api, space, who) })
 }
 
 /// Tells a customer's timeline and journeys which of a request's changes took effect. They hold even if this fails.
@@ -248,11 +214,7 @@ pub(crate) async fn announce(
     after: &[TopicChoice],
 ) {
     let mut subscribed = request.subscribe.clone();
-    subscribed.retain(|name| {
-        after
-            .iter()
-            .any(|choice| choice.topic == *name && choice.subscribed)
-    });
+    subscribed.retain(|name| after.iter().any(|choice| choice.topic == *name && choice.subscribed));
     if subscribed.is_empty() && request.unsubscribe.is_empty() {
         return;
     }
@@ -278,10 +240,8 @@ async fn subscriber(
     addresses: &[String],
 ) -> Result<Subscriber, Status> {
     if identifiers.len() + addresses.len() > limits::SUPPRESSIONS_AT_ONCE {
-        let text = format!(
-            "expected at most {} addresses and identifiers",
-            limits::SUPPRESSIONS_AT_ONCE
-        );
+        let text =
+            format!("expected at most {} addresses and identifiers", limits::SUPPRESSIONS_AT_ONCE);
         return Err(errors::invalid_field("addresses", text));
     }
     let mut who = Subscriber::default();
@@ -291,8 +251,7 @@ async fn subscriber(
         who = Subscriber::of(&found);
     }
     for given in identifiers {
-        who.identifiers
-            .push(identifier("identifiers", Some(given.clone()))?);
+        who.identifiers.push(identifier("identifiers", Some(given.clone()))?);
     }
     for given in addresses {
         let address =
@@ -326,15 +285,11 @@ impl SuppressionsService {
         call: CallContext,
         mut request: v1::SetTopicsRequest,
     ) -> Result<v1::SetTopicsResponse, Status> {
-        for (field, names) in [
-            ("subscribe", &mut request.subscribe),
-            ("unsubscribe", &mut request.unsubscribe),
-        ] {
+        for (field, names) in
+            [("subscribe", &mut request.subscribe), ("unsubscribe", &mut request.unsubscribe)]
+        {
             if names.len() > sojourn_journey::limits::TOPICS {
-                let text = format!(
-                    "expected at most {} topics",
-                    sojourn_journey::limits::TOPICS
-                );
+                let text = format!("expected at most {} topics", sojourn_journey::limits::TOPICS);
                 return Err(errors::invalid_field(field, text));
             }
             names.sort();
@@ -350,11 +305,7 @@ impl SuppressionsService {
         )
         .await?;
         let topics = set(&self.api, &call, &who, &request).await?;
-        if let Some(key) = who
-            .identifiers
-            .first()
-            .filter(|_| request.customer.is_some())
-        {
+        if let Some(key) = who.identifiers.first().filter(|_| request.customer.is_some()) {
             announce(&self.api, (key, Time(0)), &request, &topics).await;
         }
         Ok(v1::SetTopicsResponse { topics })
@@ -372,11 +323,7 @@ pub(crate) fn check_policy(
         api.require(Feature::PostponingCaps)?;
     }
     let (old, mut warnings) = (policy(api, space), Vec::new());
-    for removed in old
-        .topics()
-        .iter()
-        .filter(|topic| new.topic(&topic.topic).is_none())
-    {
+    for removed in old.topics().iter().filter(|topic| new.topic(&topic.topic).is_none()) {
         let name = removed.topic.as_str();
         let Some(user) = journey_using(api, space, &old, name) else {
             continue;

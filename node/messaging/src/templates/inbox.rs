@@ -59,13 +59,9 @@ pub(super) async fn get(
     let space = workspace(&request.workspace)?;
     let relay = api.actions.relay_for(space);
     if let Some(message) = relay.and_then(|relay| relay.inbox()?.get(space, &request.id)) {
-        return Ok(v1::GetInboxMessageResponse {
-            message: Some(message),
-        });
+        return Ok(v1::GetInboxMessageResponse { message: Some(message) });
     }
-    let found = ask_others(api, call, request, rpc::templates::GetInboxMessage)
-        .await
-        .pop();
+    let found = ask_others(api, call, request, rpc::templates::GetInboxMessage).await.pop();
     found.ok_or_else(|| {
         let why = format!("the inbox has no message {:?}", request.id);
         with_reason(Code::NotFound, "not_found", why)

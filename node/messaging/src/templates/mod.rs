@@ -88,10 +88,7 @@ impl TemplatesService {
         let save = |all: &_| {
             let now = sojourn_engine::catalog::Texts::get(all, space, POLICY);
             let expected = now.map_or(0, |now| now.revision);
-            let save = CatalogDraft {
-                text: request.text.clone(),
-                ..Default::default()
-            };
+            let save = CatalogDraft { text: request.text.clone(), ..Default::default() };
             Ok((!none || now.is_some()).then(|| DraftChange {
                 workspace: space.to_owned(),
                 journey: POLICY.to_owned(),

@@ -58,8 +58,7 @@ pub(super) async fn render(
     let names_customer = request.customer.is_some() || !request.execution.is_empty();
     if names_customer && !call.forwarded {
         let access = api.catalog.access();
-        call.caller
-            .require(&access, Permission::ExecutionsRead, space)?;
+        call.caller.require(&access, Permission::ExecutionsRead, space)?;
     }
     let templates = api.actions.templates(space);
     let text = unsaved_text(&templates, request)?;
@@ -88,10 +87,8 @@ pub(super) async fn render(
     });
     let Some(target) = recipient(space, request)? else {
         let _room = room(api, call).await?;
-        let sample = Customer::new(Identifier {
-            name: "id".to_owned(),
-            value: "sample".to_owned(),
-        });
+        let sample =
+            Customer::new(Identifier { name: "id".to_owned(), value: "sample".to_owned() });
         return reading(move || Ok(preview.render(sample, None))).await;
     };
     let (target, preview) = (&target, &preview);
@@ -104,9 +101,7 @@ pub(super) async fn render(
             }
         };
         let (shard, method) = (api.shards.of(hash), rpc::templates::Preview);
-        api.owners
-            .read(&call, shard, request, None, here, method)
-            .await
+        api.owners.read(&call, shard, request, None, here, method).await
     };
     follow(call, target.hash, attempt).await
 }
@@ -149,10 +144,7 @@ pub(super) async fn send_test(
     let email = v1::Email { to, ..email };
     let sending = preview::send_test(&relay, space, email);
     match tokio::time::timeout_at(call.until, Box::pin(sending)).await {
-        Ok(Ok(sent)) => Ok(v1::SendTestEmailResponse {
-            warnings: rendered.warnings,
-            ..sent
-        }),
+        Ok(Ok(sent)) => Ok(v1::SendTestEmailResponse { warnings: rendered.warnings, ..sent }),
         Ok(Err(error)) => Err(not_sent("relay_failed", &error)),
         Err(_) => Err(errors::unknown("the relay did not answer in time")),
     }
@@ -188,10 +180,7 @@ impl Preview {
         let stored = self.api.catalog.state().consent(&self.workspace, &customer);
         let is_stopped = stored.unsubscribed_at.is_some() && !stored.phone_only;
         for (name, value) in &self.attributes {
-            let attribute = Attribute {
-                value: value.clone(),
-                occurred: now,
-            };
+            let attribute = Attribute { value: value.clone(), occurred: now };
             customer.attributes.insert(name.clone(), attribute);
         }
         let id = execution.map(|e| e.id(&self.workspace).to_string());
@@ -200,17 +189,9 @@ impl Preview {
         let to = Recipient::new(&customer, execution.unwrap_or(&blank), &base, now);
         let relay = self.api.actions.relay_for(&self.workspace);
         let (text, vars) = (self.text.as_deref(), self.vars.clone());
-        let mut rendered = preview::render(
-            relay.as_deref(),
-            &self.templates,
-            &self.name,
-            text,
-            to,
-            vars,
-        );
-        rendered
-            .warnings
-            .extend(self.unset_attributes(&rendered.template));
+        let mut rendered =
+            preview::render(relay.as_deref(), &self.templates, &self.name, text, to, vars);
+        rendered.warnings.extend(self.unset_attributes(&rendered.template));
         // Sample attributes must not let someone who cannot view customers look up an address in the list.
         let is_unsubscribed = is_stopped || consent::unsubscribed_at(&customer).is_some();
         if is_unsubscribed && rendered.email.is_some() {
@@ -220,10 +201,7 @@ impl Preview {
             let senders = self.api.actions.senders(&self.workspace);
             rendered.warnings.extend(senders.check(&email.from).err());
         }
-        v1::PreviewTemplateResponse {
-            execution: id.unwrap_or_default(),
-            ..rendered
-        }
+        v1::PreviewTemplateResponse { execution: id.unwrap_or_default(), ..rendered }
     }
 
     /// Warnings about the unsaved text, or else about this saved variant.
@@ -231,9 +209,7 @@ impl Preview {
         let templates = &self.templates;
         let source = match &self.text {
             Some(text) => Source::read(text, templates.syntax_for(&self.name, text)).ok(),
-            None => templates
-                .get(variant)
-                .and_then(|saved| templates.parsed(saved).ok()),
+            None => templates.get(variant).and_then(|saved| templates.parsed(saved).ok()),
         };
         let seen = self.api.shards.signal_types.names(&self.workspace);
         source.map_or_else(Vec::new, |source| source.unset_attributes(&seen))
@@ -248,13 +224,7 @@ impl Preview {
         if let Some(journey) = journey {
             return journey.base.clone();
         }
-        let settings = self
-            .api
-            .catalog
-            .state()
-            .workspaces
-            .get(&self.workspace)
-            .cloned();
+        let settings = self.api.catalog.state().workspaces.get(&self.workspace).cloned();
         let settings = settings.unwrap_or_else(|| with_defaults(&self.workspace));
         Base::default().in_workspace(&settings.time_zone, &settings.locale)
     }

@@ -94,20 +94,13 @@ impl TemplatesService {
             saved = !matches!(save, Saving::Conflict);
             Ok(save.change())
         };
-        let changed = self
-            .api
-            .catalog
-            .change_texts(TextKind::Template, by, call.left(), save);
+        let changed = self.api.catalog.change_texts(TextKind::Template, by, call.left(), save);
         let all = changed.await.map_err(errors::not_changed)?;
         let library = self.api.actions.templates(space);
-        let mut template = all
-            .get(space, &name)
-            .map(|one| to_proto(&self.api, &library, one));
+        let mut template = all.get(space, &name).map(|one| to_proto(&self.api, &library, one));
         let mut warnings = Vec::new();
-        if let Some((template, stored)) = template
-            .as_mut()
-            .zip(all.get(space, &name))
-            .filter(|_| saved)
+        if let Some((template, stored)) =
+            template.as_mut().zip(all.get(space, &name)).filter(|_| saved)
         {
             signal_types::sync::refresh(&self.api.membership).await;
             let counters = figures::loose(&self.api, call, space, "").await;
@@ -117,16 +110,8 @@ impl TemplatesService {
                 &library,
                 &counters,
             );
-            template
-                .journey_warnings
-                .extend(gaps.remove(&name).unwrap_or_default());
-            warnings.extend(
-                template
-                    .warnings
-                    .iter()
-                    .chain(&template.journey_warnings)
-                    .cloned(),
-            );
+            template.journey_warnings.extend(gaps.remove(&name).unwrap_or_default());
+            warnings.extend(template.warnings.iter().chain(&template.journey_warnings).cloned());
             let policy = crate::suppressions::topics::policy(&self.api, space);
             let topics = subscribe_topics(&request.text).into_iter();
             warnings.extend(topics.filter_map(|topic| policy.require_topic(topic).err()));
@@ -135,11 +120,7 @@ impl TemplatesService {
                     .extend(source.unset_attributes(&self.api.shards.signal_types.names(space)));
             }
         }
-        Ok(v1::PutTemplateResponse {
-            saved,
-            template,
-            warnings,
-        })
+        Ok(v1::PutTemplateResponse { saved, template, warnings })
     }
 
     pub(super) async fn remove(
@@ -177,10 +158,7 @@ impl TemplatesService {
                 save: None,
             }))
         };
-        let changed = self
-            .api
-            .catalog
-            .change_texts(TextKind::Template, by, call.left(), remove);
+        let changed = self.api.catalog.change_texts(TextKind::Template, by, call.left(), remove);
         changed.await.map_err(errors::not_changed)?;
         Ok(v1::DeleteTemplateResponse { deleted })
     }
@@ -207,11 +185,8 @@ impl TemplatesService {
         let (api, name) = (self.api.clone(), request.name.clone());
         let read = reading(move || {
             let whole = |saved| to_proto(&api, &library, saved);
-            let head = |saved| v1::Template {
-                text: String::new(),
-                html: String::new(),
-                ..whole(saved)
-            };
+            let head =
+                |saved| v1::Template { text: String::new(), html: String::new(), ..whole(saved) };
             Ok(match name.is_empty() {
                 true => library.all().map(head).collect(),
                 false => Vec::from_iter(library.get(&name).map(whole)),
@@ -219,9 +194,7 @@ impl TemplatesService {
         });
         let mut templates: Vec<v1::Template> = read.await?;
         for template in &mut templates {
-            template
-                .journey_warnings
-                .extend(gaps.remove(&template.name).unwrap_or_default());
+            template.journey_warnings.extend(gaps.remove(&template.name).unwrap_or_default());
             template.used_by = uses.remove(&template.name).unwrap_or_default();
         }
         Ok(v1::ListTemplatesResponse { templates })
@@ -243,11 +216,7 @@ impl TemplatesService {
                 actor: saved.actor.clone(),
                 saved_at: saved.at,
                 subject: template::subject(saved).unwrap_or_default().to_owned(),
-                text: if wanted == 0 {
-                    String::new()
-                } else {
-                    saved.text.clone()
-                },
+                text: if wanted == 0 { String::new() } else { saved.text.clone() },
             })
             .collect();
         if revisions.is_empty() {
@@ -261,17 +230,11 @@ impl TemplatesService {
 }
 
 pub(super) fn not_found(name: &str) -> Status {
-    with_reason(
-        Code::NotFound,
-        "not_found",
-        format!("there is no template {name:?}"),
-    )
+    with_reason(Code::NotFound, "not_found", format!("there is no template {name:?}"))
 }
 
 fn to_proto(api: &ApiContext, library: &Library, saved: &Arc<CatalogDraft>) -> v1::Template {
-    let parsed = library
-        .parsed(saved)
-        .map(|source| (source.unfilled_html(), source.warnings()));
+    let parsed = library.parsed(saved).map(|source| (source.unfilled_html(), source.warnings()));
     let (html, mistakes) = parsed.unwrap_or_else(|error| (String::new(), vec![error]));
     let outdated = template::outdated(saved);
     let (space, actions) = (&saved.workspace, &api.actions);
@@ -280,11 +243,7 @@ fn to_proto(api: &ApiContext, library: &Library, saved: &Arc<CatalogDraft>) -> v
         saved,
         actions.relay_for(space).as_deref(),
     );
-    let warnings = outdated
-        .map(str::to_owned)
-        .into_iter()
-        .chain(refused)
-        .chain(mistakes);
+    let warnings = outdated.map(str::to_owned).into_iter().chain(refused).chain(mistakes);
     v1::Template {
         name: saved.journey.clone(),
         text: saved.text.clone(),

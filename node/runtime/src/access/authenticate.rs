@@ -40,10 +40,7 @@ pub fn authenticate(
     let unidentified = anonymous(extensions);
     // The socket is the way back in for someone whose saved token no longer works.
     if connection.is_some_and(|connection| connection.socket_owner) {
-        return Ok(Caller {
-            via: Via::Socket,
-            ..unidentified
-        });
+        return Ok(Caller { via: Via::Socket, ..unidentified });
     }
     if let Some(secret) = headers.get(header::AUTHORIZATION).and_then(bearer) {
         // A proxy in front of an open cluster may pass on a token of its own.
@@ -58,9 +55,7 @@ pub fn authenticate(
     {
         return Ok(caller);
     }
-    let mut names = connection
-        .into_iter()
-        .flat_map(|c| c.certificate_names.iter());
+    let mut names = connection.into_iter().flat_map(|c| c.certificate_names.iter());
     let holder = names.find_map(|name| api.catalog.access().certificate_holder(name));
     Ok(holder.map_or(unidentified, |principal| Caller {
         principal,
@@ -72,10 +67,7 @@ pub fn authenticate(
 /// A caller that is known only by its address.
 pub(super) fn anonymous(extensions: &Extensions) -> Caller {
     let address = extensions.get::<Connection>().and_then(|c| c.address);
-    Caller {
-        address: address.map(|address| address.ip().to_canonical()),
-        ..Caller::ANONYMOUS
-    }
+    Caller { address: address.map(|address| address.ip().to_canonical()), ..Caller::ANONYMOUS }
 }
 
 fn bearer(value: &HeaderValue) -> Option<&str> {
@@ -101,11 +93,7 @@ pub fn from_secret(
     let credential = state.verify(secret, now).map_err(rejected)?;
     let id = CredentialId::new(&credential.id).ok_or_else(malformed)?;
     api.observed.uses.note(id, credential, now);
-    Ok(Caller {
-        principal: credential.principal,
-        via: Via::Credential(id),
-        address,
-    })
+    Ok(Caller { principal: credential.principal, via: Via::Credential(id), address })
 }
 
 /// Guards gRPC reflection, which is outside the table of RPCs.

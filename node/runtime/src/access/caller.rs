@@ -41,16 +41,9 @@ pub enum Via {
 
 impl Caller {
     /// A node that acts for itself.
-    pub const NODE: Caller = Caller {
-        via: Via::Node,
-        ..Caller::ANONYMOUS
-    };
+    pub const NODE: Caller = Caller { via: Via::Node, ..Caller::ANONYMOUS };
     /// A caller about whom nothing is known.
-    pub const ANONYMOUS: Caller = Caller {
-        principal: 0,
-        via: Via::Anonymous,
-        address: None,
-    };
+    pub const ANONYMOUS: Caller = Caller { principal: 0, via: Via::Anonymous, address: None };
 
     /// The caller's person or service account.
     pub fn record<'a>(&self, state: &'a AccessState) -> Option<&'a Principal> {
@@ -256,10 +249,7 @@ impl Caller {
             if profiles.is_empty() {
                 profiles.push(SUPER_ADMIN);
             }
-            format!(
-                "ask an administrator for a profile that includes it ({})",
-                profiles.join(", ")
-            )
+            format!("ask an administrator for a profile that includes it ({})", profiles.join(", "))
         };
         let text = format!("{name} lacks the permission {permission}{within}; {remedy}");
         with_reason(Code::PermissionDenied, "permission_denied", text)
@@ -355,10 +345,9 @@ pub(super) fn rejected(rejection: Rejection) -> Status {
         Rejection::Malformed | Rejection::Altered => None,
     };
     let (reason, text) = match rejection {
-        Rejection::Unknown(id) | Rejection::Expired(id, _) if id.kind() != TokenKind::Service => (
-            "session_ended",
-            "your session has ended; log in again".to_owned(),
-        ),
+        Rejection::Unknown(id) | Rejection::Expired(id, _) if id.kind() != TokenKind::Service => {
+            ("session_ended", "your session has ended; log in again".to_owned())
+        }
         Rejection::Expired(id, at) => {
             let at = jiff::Timestamp::from_microsecond(at).unwrap_or_default();
             let text = format!(

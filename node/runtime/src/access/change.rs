@@ -78,24 +78,14 @@ pub fn complete(before: &AccessState, mut change: AccessChange) -> Result<Access
         expiry(credential).is_some_and(|at| at.saturating_add(keep) <= now)
     };
     let stale = before.credentials().filter(is_stale);
-    change
-        .delete_credentials
-        .extend(stale.map(|credential| credential.id.clone()));
+    change.delete_credentials.extend(stale.map(|credential| credential.id.clone()));
 
     let mut after = before.clone();
     after.apply(before.position, change.clone());
     let refused = |text: String| Err(with_reason(Code::FailedPrecondition, "refused", text));
     for (count, limit, what) in [
-        (
-            after.principals().len(),
-            limits::PRINCIPALS,
-            "people and service accounts",
-        ),
-        (
-            after.credentials().len(),
-            limits::CREDENTIALS,
-            "tokens and sessions",
-        ),
+        (after.principals().len(), limits::PRINCIPALS, "people and service accounts"),
+        (after.credentials().len(), limits::CREDENTIALS, "tokens and sessions"),
     ] {
         if count > limit {
             return refused(format!(
@@ -121,10 +111,8 @@ pub fn complete(before: &AccessState, mut change: AccessChange) -> Result<Access
 
 /// Waits until the other nodes have this node's access state, and returns those that did not confirm it in time.
 pub async fn confirm(api: &ApiContext, call: &CallContext) -> Vec<NodeId> {
-    let request = v1::GetNodeAccessRequest {
-        position: api.catalog.access().position,
-        details: false,
-    };
+    let request =
+        v1::GetNodeAccessRequest { position: api.catalog.access().position, details: false };
     let responses = ask_nodes(api, call, request).await.into_iter();
     let silent = responses.filter(|(_, response)| response.is_none());
     silent.map(|(node, _)| node).collect()

@@ -39,11 +39,7 @@ async fn check(
     let path = path.map_or("", MatchedPath::as_str);
     let Some((operation, rule)) = row(&rules, path) else {
         let text = format!("the route {path} has no access rule; please report this bug");
-        return refusal(&errors::with_reason(
-            Code::PermissionDenied,
-            "no_rule",
-            text,
-        ));
+        return refusal(&errors::with_reason(Code::PermissionDenied, "no_rule", text));
     };
     if rule != Rule::Public {
         match admit(&api, rule, operation, &request) {
@@ -62,12 +58,7 @@ fn admit(
 ) -> Result<Caller, Status> {
     let headers = request.headers();
     let caller = admit_identity(api, rule, operation, headers, request.extensions())?;
-    let admission = Admission {
-        caller,
-        rule,
-        operation,
-        workspace: None,
-    };
+    let admission = Admission { caller, rule, operation, workspace: None };
     let program = headers.get(header::USER_AGENT);
     let program = program.and_then(|value| value.to_str().ok());
     admission.admit(api, program.unwrap_or_default())?;

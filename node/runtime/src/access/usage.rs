@@ -45,13 +45,8 @@ pub async fn report(api: Arc<ApiContext>) {
         if pending.is_empty() {
             continue;
         }
-        let uses = pending.into_iter().map(|(id, at)| v1::CredentialUse {
-            id: id.to_string(),
-            at,
-        });
-        let request = v1::RecordUseRequest {
-            uses: uses.collect(),
-        };
+        let uses = pending.into_iter().map(|(id, at)| v1::CredentialUse { id: id.to_string(), at });
+        let request = v1::RecordUseRequest { uses: uses.collect() };
         let call = CallContext::internal();
         let here = || record(&api, &call, &request);
         let method = rpc::access::RecordUse;
@@ -73,10 +68,7 @@ pub async fn record(
     request: &v1::RecordUseRequest,
 ) -> Result<v1::RecordUseResponse, Status> {
     let changed = super::change(api, call, "", |_| {
-        Ok(Some(AccessChange {
-            uses: request.uses.clone(),
-            ..AccessChange::default()
-        }))
+        Ok(Some(AccessChange { uses: request.uses.clone(), ..AccessChange::default() }))
     });
     changed.await.map(|_| v1::RecordUseResponse {})
 }

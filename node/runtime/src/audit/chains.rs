@@ -59,9 +59,7 @@ pub async fn read(
     };
     let shard = shard_of(&api.membership, shard)?;
     let here = |_, _| read_here(api, Some(shard), request);
-    api.owners
-        .read(call, shard, request, None, here, Read)
-        .await
+    api.owners.read(call, shard, request, None, here, Read).await
 }
 
 async fn read_here(
@@ -96,10 +94,7 @@ async fn forward(owners: Owners, mut backlog: Backlog<Vec<AuditRow>, Result<(), 
             continue;
         };
         let rows = batch.iter().flat_map(|w| w.request.clone()).collect();
-        let call = CallContext {
-            until,
-            ..CallContext::internal()
-        };
+        let call = CallContext { until, ..CallContext::internal() };
         let appended = append_at_owner(&owners, &call, &AppendRowsRequest { rows }).await;
         for waiter in batch {
             waiter.respond(appended.clone().map(drop));

@@ -57,14 +57,7 @@ impl Waiting {
             same.count = same.count.saturating_add(1);
         } else if has_room {
             let (at, count) = (clock::wall().0, 1);
-            self.rows.insert(
-                key,
-                AuditRow {
-                    at,
-                    count,
-                    ..row.clone()
-                },
-            );
+            self.rows.insert(key, AuditRow { at, count, ..row.clone() });
         } else {
             return false;
         }
@@ -102,10 +95,7 @@ impl Collector {
     /// Notes a failed login. `principal` is the person that it was for, or 0. The name that was typed is never recorded,
     /// because it may be a password.
     pub fn failed_login(&self, cause: &'static str, principal: u64, address: Option<IpAddr>) {
-        let caller = Caller {
-            address,
-            ..Caller::ANONYMOUS
-        };
+        let caller = Caller { address, ..Caller::ANONYMOUS };
         let mut row = row(&caller, "People.Login", "");
         row.outcome = "unauthenticated".to_owned();
         row.detail = cause.replace('_', " ");
@@ -154,12 +144,7 @@ pub fn refused(
         || api.catalog.newest().workspace(workspace).is_some();
     let mut row = row(caller, operation, if exists { workspace } else { "" });
     let is_unknown = status.code() == Code::Unauthenticated;
-    row.outcome = if is_unknown {
-        "unauthenticated"
-    } else {
-        "denied"
-    }
-    .to_owned();
+    row.outcome = if is_unknown { "unauthenticated" } else { "denied" }.to_owned();
     row.detail = errors::reason(status).unwrap_or_default().replace('_', " ");
     if let Some(id) = errors::credential(status) {
         row.credential = id;
@@ -200,10 +185,7 @@ pub async fn flush(api: &ApiContext) -> Result<(), Status> {
 fn dated(row: &AuditRow) -> AuditRow {
     let first = Time(row.at - row.at % 1_000_000);
     let separator = if row.detail.is_empty() { "" } else { "; " };
-    AuditRow {
-        detail: format!("{}{separator}first at {first}", row.detail),
-        ..row.clone()
-    }
+    AuditRow { detail: format!("{}{separator}first at {first}", row.detail), ..row.clone() }
 }
 
 /// Appends this node's rows once a minute, until the node stops.
@@ -213,9 +195,7 @@ pub async fn run(api: Arc<ApiContext>) {
     crate::cluster_key::keep_cluster_key(api.clone()).await;
     let mut due = Instant::now() + FLUSH_EVERY;
     loop {
-        let is_due = tokio::time::timeout_at(due, api.audit.full.notified())
-            .await
-            .is_err();
+        let is_due = tokio::time::timeout_at(due, api.audit.full.notified()).await.is_err();
         let flushed = flush(&api).await;
         if is_due {
             due = Instant::now() + FLUSH_EVERY;
@@ -248,9 +228,6 @@ mod tests {
         let rows = &collector.waiting.lock().rows;
         assert_eq!(rows.len(), 2 * REFUSAL_ROWS + 1);
         assert_eq!(rows.values().map(|row| row.count).sum::<u32>(), 50_000);
-        assert!(
-            rows.values()
-                .any(|row| row.address == "10.0.30.0/24" && row.count == 4)
-        );
+        assert!(rows.values().any(|row| row.address == "10.0.30.0/24" && row.count == 4));
     }
 }

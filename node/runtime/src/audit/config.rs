@@ -16,9 +16,7 @@ pub struct AuditConfig {
 
 impl Default for AuditConfig {
     fn default() -> Self {
-        AuditConfig {
-            keep_days: KEEP_DAYS,
-        }
+        AuditConfig { keep_days: KEEP_DAYS }
     }
 }
 
@@ -28,8 +26,6 @@ impl AuditConfig {
             return Ok(());
         }
         let (days, (least, most)) = (self.keep_days, KEEP_DAYS_ALLOWED.into_inner());
-        Err(format!(
-            "audit.keep_days is {days}: expected {least} to {most}"
-        ))
+        Err(format!("audit.keep_days is {days}: expected {least} to {most}"))
     }
 }

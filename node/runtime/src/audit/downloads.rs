@@ -88,11 +88,7 @@ impl Listings {
 
 impl Listing {
     fn new() -> Listing {
-        Listing {
-            since: Instant::now(),
-            customers: HashSet::new(),
-            is_recorded: false,
-        }
+        Listing { since: Instant::now(), customers: HashSet::new(), is_recorded: false }
     }
 }
 
@@ -202,11 +198,7 @@ mod tests {
     async fn only_distinct_customers_within_an_hour_make_a_download() {
         let listings = Listings::default();
         let add = |principal, customers: std::ops::Range<u64>, may_download| {
-            listings.add(
-                (principal, "shop".into()),
-                customers.collect(),
-                may_download,
-            )
+            listings.add((principal, "shop".into()), customers.collect(), may_download)
         };
         for _ in 0..3 {
             assert_eq!(add(1, 0..1_500, false), Volume::Small);

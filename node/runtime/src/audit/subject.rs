@@ -71,14 +71,8 @@ pub(super) fn describe(
         }
         "Suppressions.SetTopics" => {
             let request: v1::SetTopicsRequest = request.transcode_to().ok()?;
-            let joined = request
-                .subscribe
-                .iter()
-                .map(|topic| format!("subscribed to {topic}"));
-            let left = request
-                .unsubscribe
-                .iter()
-                .map(|topic| format!("unsubscribed from {topic}"));
+            let joined = request.subscribe.iter().map(|topic| format!("subscribed to {topic}"));
+            let left = request.unsubscribe.iter().map(|topic| format!("unsubscribed from {topic}"));
             row.detail = Vec::from_iter(joined.chain(left)).join(", ");
         }
         "Suppressions.SetConsent" if flag("subscribed")? => row.detail = "subscribed".to_owned(),

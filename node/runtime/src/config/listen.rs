@@ -148,11 +148,7 @@ impl Listen {
     }
 
     pub(super) fn check(&self) -> Result<(), String> {
-        let mut ports = vec![
-            ("grpc", self.grpc),
-            ("http", self.http),
-            ("peer", self.peer),
-        ];
+        let mut ports = vec![("grpc", self.grpc), ("http", self.http), ("peer", self.peer)];
         ports.extend(self.public.map(|address| ("public", address)));
         for (index, (one, a)) in ports.iter().enumerate() {
             for (other, b) in ports.iter().skip(index + 1) {
@@ -167,10 +163,7 @@ impl Listen {
                 }
             }
         }
-        for (key, url) in [
-            ("public_url", &self.public_url),
-            ("console_url", &self.console_url),
-        ] {
+        for (key, url) in [("public_url", &self.public_url), ("console_url", &self.console_url)] {
             if let Some(url) = url.as_ref().filter(|url| !is_url(url)) {
                 return Err(format!(
                     "listen.{key} is {url:?}: expected one such as https://journeys.example.org"
@@ -192,8 +185,6 @@ impl Listen {
 }
 
 fn is_url(url: &str) -> bool {
-    let host = url
-        .strip_prefix("https://")
-        .or_else(|| url.strip_prefix("http://"));
+    let host = url.strip_prefix("https://").or_else(|| url.strip_prefix("http://"));
     host.is_some_and(|host| !host.is_empty() && !host.contains(['?', '#', ' ']))
 }

@@ -23,10 +23,7 @@ impl figment::providers::Format for Toml {
 
 /// Resolves an address to listen on, preferring IPv4.
 pub(super) fn address(text: &str) -> Result<SocketAddr, String> {
-    let found = text
-        .to_socket_addrs()
-        .ok()
-        .and_then(|all| all.min_by_key(SocketAddr::is_ipv6));
+    let found = text.to_socket_addrs().ok().and_then(|all| all.min_by_key(SocketAddr::is_ipv6));
     found.ok_or_else(|| {
         format!(
             "found {text:?}, expected IP:port, or host:port with one of this machine's host names"
@@ -46,13 +43,10 @@ pub(super) fn optional_address_in_file<'de, D: Deserializer<'de>>(
 }
 
 pub(super) fn explain(error: figment::Error) -> String {
-    let source = error
-        .metadata
-        .as_ref()
-        .map_or_else(String::new, |from| match &from.source {
-            Some(figment::Source::File(file)) => format!("{}: ", file.display()),
-            _ => format!("{}: ", from.name),
-        });
+    let source = error.metadata.as_ref().map_or_else(String::new, |from| match &from.source {
+        Some(figment::Source::File(file)) => format!("{}: ", file.display()),
+        _ => format!("{}: ", from.name),
+    });
     match (&error.kind, error.path.split_last()) {
         (Kind::UnknownField(key, known), Some((_, section))) => {
             let likeness = |known: &str| strsim::jaro_winkler(known, &key.to_lowercase());

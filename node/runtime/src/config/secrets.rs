@@ -30,7 +30,7 @@ impl Secrets {
     pub(super) fn check(&self) -> Result<(), String> {
         if self.key_file.is_some() && self.key_env.is_some() {
             return Err(
-                "secrets.key_file and secrets.key_env are both set: expected only one".to_owned(),
+                "secrets.key_file and secrets.key_env are both set: expected only one".to_owned()
             );
         }
         Ok(())

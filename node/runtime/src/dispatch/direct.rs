@@ -114,10 +114,6 @@ impl Row {
             })
         };
         let serve = Arc::new(serve);
-        Row {
-            spec,
-            serve,
-            decode: None,
-        }
+        Row { spec, serve, decode: None }
     }
 }

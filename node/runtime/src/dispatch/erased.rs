@@ -25,18 +25,13 @@ pub(super) fn row(spec: Spec, decode: Decode) -> Row {
         let handler = tower::service_fn(move |request| {
             Box::pin(handle(api.clone(), spec, decode.clone(), request))
         });
-        let mut server = Grpc::new(RawCodec)
-            .accept_compressed(Gzip)
-            .max_decoding_message_size(spec.limit);
+        let mut server =
+            Grpc::new(RawCodec).accept_compressed(Gzip).max_decoding_message_size(spec.limit);
         // On the wire, a unary response is a stream of one message.
         Box::pin(async move { server.server_streaming(handler, request).await })
     };
     let serve = Arc::new(serve);
-    Row {
-        spec,
-        serve,
-        decode: rehearse,
-    }
+    Row { spec, serve, decode: rehearse }
 }
 
 async fn handle(

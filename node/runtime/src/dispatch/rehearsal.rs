@@ -26,9 +26,7 @@ pub struct Rehearser {
 
 impl Rehearser {
     pub(crate) fn new<'a>(rows: impl Iterator<Item = &'a Row>) -> Rehearser {
-        Rehearser {
-            rows: rows.cloned().collect(),
-        }
+        Rehearser { rows: rows.cloned().collect() }
     }
 
     /// Runs the steps in order. This must be called on the catalog's owner.
@@ -46,10 +44,7 @@ impl Rehearser {
             let why = format!("expected at most {STEPS}");
             return Err(errors::invalid_field("steps", why));
         }
-        let call = &CallContext {
-            forwarded: false,
-            ..call.for_upload()
-        };
+        let call = &CallContext { forwarded: false, ..call.for_upload() };
         let steps = async {
             let (mut results, mut bytes) = (Vec::new(), 0);
             for step in &request.steps {

@@ -120,13 +120,7 @@ pub(crate) struct Spec {
 
 impl Spec {
     pub(super) fn new(path: &'static str, scope: Scope, (rule, needs, limit): Conditions) -> Spec {
-        Spec {
-            path,
-            rule,
-            scope,
-            needs,
-            limit,
-        }
+        Spec { path, rule, scope, needs, limit }
     }
 }
 

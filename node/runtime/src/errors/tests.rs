@@ -19,10 +19,7 @@ fn trailer_bytes(status: &Status) -> usize {
 #[test]
 fn what_the_owner_answered_passes_the_api_unchanged() {
     let replies = [
-        Reply::Overloaded {
-            cause: "overloaded_history",
-            retry_after: Duration::from_millis(200),
-        },
+        Reply::Overloaded { cause: "overloaded_history", retry_after: Duration::from_millis(200) },
         Reply::Refused("it is held".into()),
         Reply::Unknown("no answer".into()),
         Reply::NotOwner,
@@ -31,10 +28,7 @@ fn what_the_owner_answered_passes_the_api_unchanged() {
     for reply in replies {
         let direct = status_of(reply.clone());
         let passed = status_of(Reply::Error(item_error(&direct)));
-        assert_eq!(
-            (direct.code(), direct.message()),
-            (passed.code(), passed.message())
-        );
+        assert_eq!((direct.code(), direct.message()), (passed.code(), passed.message()));
         let (direct, passed) = (direct.get_error_details(), passed.get_error_details());
         let shown = |d: &ErrorDetails| format!("{:?} {:?}", d.error_info(), d.retry_info());
         assert_eq!(shown(&direct), shown(&passed), "{reply:?}");

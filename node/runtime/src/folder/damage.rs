@@ -24,15 +24,8 @@ impl Note {
     /// # Errors
     /// The directory cannot be written.
     pub fn write(&self, dir: &Path) -> io::Result<()> {
-        let witness = self
-            .witness
-            .as_ref()
-            .map(|address| format!("{WITNESS_PREFIX}{address}"));
-        write_durably(
-            dir,
-            NOTE,
-            &format!("{}{}", self.what, witness.unwrap_or_default()),
-        )
+        let witness = self.witness.as_ref().map(|address| format!("{WITNESS_PREFIX}{address}"));
+        write_durably(dir, NOTE, &format!("{}{}", self.what, witness.unwrap_or_default()))
     }
 
     /// Reads the note, unless the node has started since it was written.
@@ -42,10 +35,7 @@ impl Note {
             Some((what, address)) => (what, Some(address.to_owned())),
             None => (text.trim(), None),
         };
-        Some(Note {
-            what: what.to_owned(),
-            witness,
-        })
+        Some(Note { what: what.to_owned(), witness })
     }
 }
 

@@ -59,12 +59,8 @@ pub fn warning(dir: &Path) -> Option<String> {
 
 /// Explains why a node cannot use its data directory after another user has written it.
 pub(super) fn ownership_problem(dir: &Path) -> Option<String> {
-    let chown = format!(
-        "sudo chown -R {}:{} {}",
-        geteuid().as_raw(),
-        getegid().as_raw(),
-        dir.display()
-    );
+    let chown =
+        format!("sudo chown -R {}:{} {}", geteuid().as_raw(), getegid().as_raw(), dir.display());
 
     // `chown -R` is dangerous in a directory that is not Sojourn's, so the advice is conditional
     // unless the contents can be seen.

@@ -60,22 +60,15 @@ pub(super) fn is_own(name: &OsStr) -> bool {
 /// The directory cannot be written.
 pub fn request(dir: &Path, peers: &[String]) -> io::Result<()> {
     delete(dir)?;
-    let lines = peers
-        .iter()
-        .map(|address| format!("\n{JOIN_PREFIX}{address}"));
-    let marker = format!(
-        "This node joins again under a new ID.{}",
-        String::from_iter(lines)
-    );
+    let lines = peers.iter().map(|address| format!("\n{JOIN_PREFIX}{address}"));
+    let marker = format!("This node joins again under a new ID.{}", String::from_iter(lines));
     write_durably(dir, MARKER, &marker)
 }
 
 /// The peer addresses that were given to [`request`].
 pub(crate) fn peers_to_rejoin(dir: &Path) -> Vec<String> {
     let marker = fs::read_to_string(dir.join(SET_ASIDE).join(MARKER)).unwrap_or_default();
-    let addresses = marker
-        .lines()
-        .filter_map(|line| line.strip_prefix(JOIN_PREFIX));
+    let addresses = marker.lines().filter_map(|line| line.strip_prefix(JOIN_PREFIX));
     addresses.map(str::to_owned).collect()
 }
 

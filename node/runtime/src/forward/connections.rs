@@ -35,11 +35,7 @@ pub struct Connection {
 
 impl Connections {
     pub fn new(topology: Arc<Topology>, transport: Arc<PeerTransport>) -> Connections {
-        Connections {
-            topology,
-            transport,
-            public: Mutex::default(),
-        }
+        Connections { topology, transport, public: Mutex::default() }
     }
 
     /// Where clients reach a node, if it is a member.

@@ -170,10 +170,7 @@ impl CallContext {
 
     /// Restricts the call to one shard.
     pub fn of_shard(self, shard: u16) -> CallContext {
-        CallContext {
-            shard: Some(shard),
-            ..self
-        }
+        CallContext { shard: Some(shard), ..self }
     }
 
     /// Wraps a message for another node, with the caller and the remaining time.

@@ -31,9 +31,7 @@ impl LateRoutes {
         let of_programs =
             path.starts_with("/sojourn.v1.") && !path.starts_with("/sojourn.v1.Cluster/");
         if of_programs && !request.headers().contains_key(FORWARDED) {
-            return Status::unimplemented("")
-                .into_http::<axum::body::Body>()
-                .into_response();
+            return Status::unimplemented("").into_http::<axum::body::Body>().into_response();
         }
         let Some(services) = self.0.get() else {
             return Status::unavailable("this node is starting")
@@ -41,10 +39,6 @@ impl LateRoutes {
                 .into_response();
         };
         request.extensions_mut().insert(FromPeer);
-        services
-            .clone()
-            .oneshot(request)
-            .await
-            .unwrap_or_else(|never| match never {})
+        services.clone().oneshot(request).await.unwrap_or_else(|never| match never {})
     }
 }

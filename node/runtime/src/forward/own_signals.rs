@@ -29,11 +29,7 @@ impl OwnSignals {
         router: &Arc<SignalRouter>,
         catalog: Arc<Catalog>,
     ) -> OwnSignals {
-        OwnSignals {
-            queue: Arc::downgrade(queue),
-            router: router.clone(),
-            catalog,
-        }
+        OwnSignals { queue: Arc::downgrade(queue), router: router.clone(), catalog }
     }
 }
 
@@ -46,13 +42,8 @@ impl SignalSender for OwnSignals {
             let (tx, answer) = oneshot::channel();
             let until = Instant::now() + WITHIN;
             let signal = (customer, Arc::new(input));
-            let sent = self
-                .router
-                .submit(&queue, signal, Responder::once(tx), until);
-            if let Err(Undelivered {
-                responder, reply, ..
-            }) = sent
-            {
+            let sent = self.router.submit(&queue, signal, Responder::once(tx), until);
+            if let Err(Undelivered { responder, reply, .. }) = sent {
                 responder.withdraw();
                 return reply;
             }

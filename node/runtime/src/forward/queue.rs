@@ -89,9 +89,7 @@ impl ForwardQueue {
         let queue = ForwardQueue {
             shards,
             disk_full,
-            waiting: std::iter::repeat_with(AtomicUsize::default)
-                .take(count)
-                .collect(),
+            waiting: std::iter::repeat_with(AtomicUsize::default).take(count).collect(),
             numbers: AtomicU64::new(1),
             held: Mutex::default(),
             freed: Notify::new(),
@@ -130,12 +128,7 @@ impl ForwardQueue {
         let responder = responder.returning(Some(back));
         let undelivered = if self.waits_of(customer.hash) {
             let reply = Reply::NotOwner;
-            Undelivered {
-                customer,
-                input,
-                responder,
-                reply,
-            }
+            Undelivered { customer, input, responder, reply }
         } else {
             match submit_here(&self.shards, &self.disk_full, customer, input, responder) {
                 Ok(()) => return Ok(()),
@@ -147,14 +140,8 @@ impl ForwardQueue {
         }
         let bytes = bytes_of(&undelivered.input);
         if let Err(cause) = self.hold(undelivered.customer.hash, bytes, false) {
-            let reply = Reply::Overloaded {
-                cause,
-                retry_after: RETRY_AFTER,
-            };
-            return Err(Undelivered {
-                reply,
-                ..undelivered
-            });
+            let reply = Reply::Overloaded { cause, retry_after: RETRY_AFTER };
+            return Err(Undelivered { reply, ..undelivered });
         }
         self.hand_over(undelivered, number, until, bytes, false);
         Ok(())
@@ -198,12 +185,7 @@ impl ForwardQueue {
         bytes: usize,
         came_back: bool,
     ) {
-        let Undelivered {
-            customer,
-            input,
-            responder,
-            ..
-        } = request;
+        let Undelivered { customer, input, responder, .. } = request;
         if let Some(waiting) = self.waiting.get(usize::from(self.shards.of(customer.hash))) {
             waiting.fetch_add(1, Ordering::AcqRel);
         }
@@ -305,12 +287,7 @@ pub fn submit_here(
             }
         }
     };
-    Err(Undelivered {
-        customer,
-        input,
-        responder,
-        reply,
-    })
+    Err(Undelivered { customer, input, responder, reply })
 }
 
 #[cfg(test)]

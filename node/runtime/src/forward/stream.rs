@@ -62,14 +62,7 @@ pub(super) async fn run(
         };
         let why = match opened {
             Ok(stream) => {
-                let carried = carry(
-                    stream,
-                    &mut batch,
-                    waiting,
-                    &mut signals,
-                    &events,
-                    &given_up,
-                );
+                let carried = carry(stream, &mut batch, waiting, &mut signals, &events, &given_up);
                 carried.await
             }
             Err(why) => Some((why, HashSet::new(), waiting)),
@@ -110,9 +103,7 @@ async fn open(me: NodeId, connection: &Connection) -> Result<Open, String> {
     let acks = client.stream(request).await;
     Ok(Open {
         requests,
-        acks: acks
-            .map_err(|status| status.message().to_owned())?
-            .into_inner(),
+        acks: acks.map_err(|status| status.message().to_owned())?.into_inner(),
         given,
     })
 }

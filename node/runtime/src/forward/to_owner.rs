@@ -199,21 +199,13 @@ impl Owners {
                     "position {} of shard {shard} is ahead of this cluster, so it dates from before a restore; read without it",
                     ahead.index
                 );
-                return Err(errors::with_reason(
-                    Code::FailedPrecondition,
-                    "refused",
-                    text,
-                ));
+                return Err(errors::with_reason(Code::FailedPrecondition, "refused", text));
             }
-            let seen = ReadFreshness {
-                age_ms: 0,
-                ..seen(&replica)
-            };
+            let seen = ReadFreshness { age_ms: 0, ..seen(&replica) };
             here(replica, seen).await
         };
         let confirmed = |replica| -> Handling<'_> { Box::pin(confirmed(replica)) };
-        self.run_at_owner(call, Kind::Read, shard, request, &confirmed)
-            .await
+        self.run_at_owner(call, Kind::Read, shard, request, &confirmed).await
     }
 
     /// Nothing was done: this node does not own the shard. Names the node that does, as far as is known.
@@ -266,9 +258,7 @@ impl Owners {
             .filter(|(id, node)| **id != me && state_of(node) != v1::NodeState::Removed);
         let heard = self.membership.topology.heard();
         let members = members.map(|(id, _)| *id);
-        members
-            .filter(|node| heard.get(node).is_some_and(|h| h.why.is_none()))
-            .collect()
+        members.filter(|node| heard.get(node).is_some_and(|h| h.why.is_none())).collect()
     }
 
     /// Implements [`Owners::forward`].
@@ -281,10 +271,7 @@ impl Owners {
         let path = request.path;
         let prepared = self.connections.to(node).map(|to| {
             let encoded: Bytes = (request.encode)();
-            (
-                to.channel,
-                call.onward(self.membership.topology.me, encoded),
-            )
+            (to.channel, call.onward(self.membership.topology.me, encoded))
         });
         Box::pin(async move {
             let unreachable = |why| errors::with_reason(Code::Unavailable, errors::NOT_OWNER, why);
@@ -304,9 +291,7 @@ fn seen(replica: &Shard) -> ReadFreshness {
             index: replica.context.state.lock().applied,
         },
         // A replica that has had no contact since it opened may be arbitrarily stale.
-        age_ms: age.map_or(i64::MAX, |a| {
-            i64::try_from(a.as_millis()).unwrap_or(i64::MAX)
-        }),
+        age_ms: age.map_or(i64::MAX, |a| i64::try_from(a.as_millis()).unwrap_or(i64::MAX)),
     }
 }
 
@@ -330,10 +315,9 @@ fn again(call: &CallContext, kind: Kind, forwarded: bool, status: Status) -> Res
     }
     match kind {
         Kind::Read => Ok(()),
-        Kind::Change => Err(errors::unknown(&format!(
-            "the owner did not respond: {}",
-            status.message()
-        ))),
+        Kind::Change => {
+            Err(errors::unknown(&format!("the owner did not respond: {}", status.message())))
+        }
     }
 }
 

@@ -23,12 +23,7 @@ pub(super) fn v1() -> Lazy<v1::ServerReflectionServer<impl v1::ServerReflection>
 }
 
 pub(super) fn v1alpha() -> Lazy<v1alpha::ServerReflectionServer<impl v1alpha::ServerReflection>> {
-    Lazy::new(|| {
-        builder()
-            .build_v1alpha()
-            .expect(VALID)
-            .accept_compressed(Gzip)
-    })
+    Lazy::new(|| builder().build_v1alpha().expect(VALID).accept_compressed(Gzip))
 }
 
 /// Lists only the services of this port, although the schemas have others.
@@ -38,10 +33,7 @@ fn builder() -> Builder<'static> {
         .register_encoded_file_descriptor_set(tonic_health::pb::FILE_DESCRIPTOR_SET)
         .register_encoded_file_descriptor_set(tonic_reflection::pb::v1::FILE_DESCRIPTOR_SET)
         .register_encoded_file_descriptor_set(tonic_reflection::pb::v1alpha::FILE_DESCRIPTOR_SET);
-    SERVICES
-        .iter()
-        .chain(&STANDARD)
-        .fold(builder, |builder, name| builder.with_service_name(*name))
+    SERVICES.iter().chain(&STANDARD).fold(builder, |builder, name| builder.with_service_name(*name))
 }
 
 /// A service that is built when it is first called.

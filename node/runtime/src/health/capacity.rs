@@ -49,18 +49,13 @@ pub(crate) fn measure(membership: &ClusterContext) -> Vec<Reading> {
     workspaces.retain(|name| (state.workspaces.get(name)).is_none_or(|w| w.deleted_at.is_none()));
     let mut readings = Vec::new();
     for &capacity in membership.capacities.read().iter() {
-        let reading = |workspace: &str, used| Reading {
-            capacity,
-            workspace: workspace.to_owned(),
-            used,
-        };
+        let reading =
+            |workspace: &str, used| Reading { capacity, workspace: workspace.to_owned(), used };
         match capacity.usage {
             Usage::Cluster(used) => readings.push(reading("", used(&state))),
             Usage::Node(used) => readings.push(reading("", used(membership))),
             Usage::Workspace(used) => {
-                let all = workspaces
-                    .iter()
-                    .map(|name| reading(name, used(&state, name)));
+                let all = workspaces.iter().map(|name| reading(name, used(&state, name)));
                 readings.extend(all.filter(|reading| reading.used > 0));
             }
         }
@@ -83,9 +78,11 @@ impl Reading {
             Usage::Workspace(_) => format!("workspace {}", self.workspace),
             Usage::Node(_) => node_label.to_owned(),
         };
-        Some(Kind::NearLimit.notice(
-            format!("{subject} {level} its limit of {limit} {unit}"),
-            self.capacity.advice,
-        ))
+        Some(
+            Kind::NearLimit.notice(
+                format!("{subject} {level} its limit of {limit} {unit}"),
+                self.capacity.advice,
+            ),
+        )
     }
 }

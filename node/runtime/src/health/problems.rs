@@ -96,9 +96,7 @@ pub fn of(status: &ClusterStatus) -> Vec<HealthProblem> {
     }
     of_shards(status, &mut problems);
     of_time(status, &mut problems);
-    problems
-        .0
-        .sort_by_key(|problem| std::cmp::Reverse(problem.level));
+    problems.0.sort_by_key(|problem| std::cmp::Reverse(problem.level));
     problems.0
 }
 
@@ -118,22 +116,13 @@ pub(super) fn date(micros: i64) -> impl std::fmt::Display {
 }
 
 fn of_cluster(status: &ClusterStatus, problems: &mut Problems) {
-    if let Some(restored) = status
-        .restored
-        .as_ref()
-        .filter(|restored| restored.suspended)
-    {
+    if let Some(restored) = status.restored.as_ref().filter(|restored| restored.suspended) {
         let mut text = format!(
             "the cluster is suspended: it was restored from {}, as of {}",
             restored.source,
             date(restored.at)
         );
-        text.extend(
-            restored
-                .lacks
-                .iter()
-                .map(|lack| format!("; it lacks {lack}")),
-        );
+        text.extend(restored.lacks.iter().map(|lack| format!("; it lacks {lack}")));
         problems.add(
             Kind::Suspended,
             Unavailable,
@@ -142,10 +131,8 @@ fn of_cluster(status: &ClusterStatus, problems: &mut Problems) {
         );
     }
     if status.catalog_owner == 0 {
-        let advice = format!(
-            "start a majority of {}",
-            NodeNames::of(status).nodes(&status.catalog_voters)
-        );
+        let advice =
+            format!("start a majority of {}", NodeNames::of(status).nodes(&status.catalog_voters));
         problems.add(
             Kind::NoCatalogOwner,
             Degraded,
@@ -153,15 +140,11 @@ fn of_cluster(status: &ClusterStatus, problems: &mut Problems) {
             advice,
         );
     }
-    if let Some(change) = status
-        .change
-        .as_ref()
-        .filter(|change| change.state() == v1::ChangeState::Paused)
+    if let Some(change) =
+        status.change.as_ref().filter(|change| change.state() == v1::ChangeState::Paused)
     {
-        let advice = format!(
-            "run `sojourn cluster resume {0}` or `sojourn cluster cancel {0}`",
-            change.id
-        );
+        let advice =
+            format!("run `sojourn cluster resume {0}` or `sojourn cluster cancel {0}`", change.id);
         problems.add(
             Kind::ChangePaused,
             Notice,
@@ -171,19 +154,11 @@ fn of_cluster(status: &ClusterStatus, problems: &mut Problems) {
     }
     let reached = status.nodes.iter().filter(|node| node.reachable);
     let versions: BTreeSet<&str> = reached
-        .map(|node| {
-            if node.program.is_empty() {
-                "an earlier one"
-            } else {
-                &node.program
-            }
-        })
+        .map(|node| if node.program.is_empty() { "an earlier one" } else { &node.program })
         .collect();
     if versions.len() > 1 {
-        let text = format!(
-            "the nodes run different versions: {}",
-            Vec::from_iter(versions).join(", ")
-        );
+        let text =
+            format!("the nodes run different versions: {}", Vec::from_iter(versions).join(", "));
         problems.add(
             Kind::VersionsDiffer,
             Notice,
@@ -198,10 +173,7 @@ fn of_history(node: &NodeStatus, status: &ClusterStatus, problems: &mut Problems
     if damage.is_empty() || !node.reachable {
         return;
     }
-    let mut its_shards = status
-        .shards
-        .iter()
-        .filter(|shard| shard.voters.contains(&id));
+    let mut its_shards = status.shards.iter().filter(|shard| shard.voters.contains(&id));
     let advice = if its_shards.all(|shard| shard.voters.len() >= 3) {
         format!("check its disk, stop the node and {REBUILD_ADVICE}")
     } else {
@@ -252,12 +224,7 @@ fn of_node(node: &NodeStatus, status: &ClusterStatus, problems: &mut Problems) {
     let label = label(node);
     if !node.reachable {
         // A node that is known to be running has a more specific problem.
-        if is_impaired(node)
-            || status
-                .nodes
-                .iter()
-                .any(|other| other.broken_links.contains(&id))
-        {
+        if is_impaired(node) || status.nodes.iter().any(|other| other.broken_links.contains(&id)) {
             return;
         }
         let text = format!(
@@ -328,10 +295,7 @@ fn of_certificates(node: &NodeStatus, now: i64, problems: &mut Problems) {
 
 /// The number of running voters with a complete replica.
 fn sound(shard: &ShardStatus) -> usize {
-    let voting = shard
-        .replicas
-        .iter()
-        .filter(|replica| shard.voters.contains(&replica.node));
+    let voting = shard.replicas.iter().filter(|replica| shard.voters.contains(&replica.node));
     // Without an owner, every replica reports that it is behind.
     voting
         .filter(|replica| {
@@ -345,10 +309,7 @@ fn sound(shard: &ShardStatus) -> usize {
 /// The shards with fewer sound replicas than the cluster has room for.
 pub fn under_replicated(status: &ClusterStatus) -> impl Iterator<Item = &ShardStatus> {
     let wanted = wanted_replicas(status);
-    status
-        .shards
-        .iter()
-        .filter(move |shard| sound(shard) < wanted)
+    status.shards.iter().filter(move |shard| sound(shard) < wanted)
 }
 
 fn of_time(status: &ClusterStatus, problems: &mut Problems) {
@@ -377,12 +338,7 @@ fn of_shards(status: &ClusterStatus, problems: &mut Problems) {
         (!found.is_empty()).then(|| found.join(", "))
     };
     let nodes = |is: fn(&NodeStatus) -> bool| -> Vec<u64> {
-        status
-            .nodes
-            .iter()
-            .filter(|node| is(node))
-            .map(id)
-            .collect()
+        status.nodes.iter().filter(|node| is(node)).map(id).collect()
     };
     let (away, short) = (nodes(|node| !node.reachable), nodes(|node| node.disk_short));
     if let Some(unowned) = shards(&|shard| shard.owner == 0) {
@@ -417,19 +373,12 @@ fn of_shards(status: &ClusterStatus, problems: &mut Problems) {
             "the disk is nearly full on {}: signals for shards {full} are rejected",
             NodeNames::of(status).nodes(&short)
         );
-        problems.add(
-            Kind::NoRoom,
-            Unavailable,
-            text,
-            "free some space, or enlarge the disks",
-        );
+        problems.add(Kind::NoRoom, Unavailable, text, "free some space, or enlarge the disks");
     }
-    let is_changing = status.change.as_ref().is_some_and(|c| {
-        matches!(
-            c.state(),
-            v1::ChangeState::Running | v1::ChangeState::Paused
-        )
-    });
+    let is_changing = status
+        .change
+        .as_ref()
+        .is_some_and(|c| matches!(c.state(), v1::ChangeState::Running | v1::ChangeState::Paused));
     const APPLY: &str =
         "preview the repair with `sojourn cluster plan`, and start it with `sojourn cluster apply`";
     if let Some(least) = under_replicated(status).map(sound).min() {
@@ -444,11 +393,7 @@ fn of_shards(status: &ClusterStatus, problems: &mut Problems) {
             "restart the unreachable nodes, or replace them"
         } else if is_changing {
             "the change in progress is adding replicas"
-        } else if status
-            .shards
-            .iter()
-            .any(|shard| shard.voters.len() < wanted)
-        {
+        } else if status.shards.iter().any(|shard| shard.voters.len() < wanted) {
             APPLY
         } else {
             "replicas are catching up or closed; `sojourn cluster shards` shows which"

@@ -60,12 +60,7 @@ fn can_serve(api: &ApiContext) -> Result<(), String> {
 fn reaches_majority(api: &ApiContext) -> Result<(), String> {
     let mut reached = BTreeSet::from_iter(api.owners.others());
     reached.insert(api.membership.me);
-    let all: BTreeSet<NodeId> = api
-        .topology
-        .cluster()
-        .present()
-        .map(|node| node.id)
-        .collect();
+    let all: BTreeSet<NodeId> = api.topology.cluster().present().map(|node| node.id).collect();
     let is_majority =
         |nodes: &BTreeSet<NodeId>| nodes.intersection(&reached).count() * 2 > nodes.len();
     if is_majority(&all) || is_majority(&api.catalog.group().members().voters) {
@@ -73,10 +68,7 @@ fn reaches_majority(api: &ApiContext) -> Result<(), String> {
     }
     Err(format!(
         "this node cannot reach a majority: no response from {}",
-        api.topology
-            .cluster()
-            .names()
-            .nodes(all.difference(&reached))
+        api.topology.cluster().names().nodes(all.difference(&reached))
     ))
 }
 
@@ -97,12 +89,7 @@ fn holds_its_replicas(api: &ApiContext) -> Result<(), String> {
     let holders = cluster.layout()?.nodes();
     let before = cluster.changing().and_then(|change| change.before.as_ref());
     let held_before = |node: NodeId| {
-        before.is_some_and(|layout| {
-            layout
-                .shards
-                .iter()
-                .any(|shard| shard.voters.contains(&node))
-        })
+        before.is_some_and(|layout| layout.shards.iter().any(|shard| shard.voters.contains(&node)))
     };
     // A rebalance gives a replacement some replicas, but leaves the rest with the lost node.
     for old in predecessors(&cluster, me) {
@@ -128,10 +115,8 @@ fn holds_its_replicas(api: &ApiContext) -> Result<(), String> {
             return Err("this node has no replicas yet, and the shards have too few".to_owned());
         }
         let reached = api.owners.others();
-        let lost: Vec<NodeId> = holders
-            .into_iter()
-            .filter(|node| !reached.contains(node))
-            .collect();
+        let lost: Vec<NodeId> =
+            holders.into_iter().filter(|node| !reached.contains(node)).collect();
         if !lost.is_empty() {
             return Err(format!(
                 "this node has no replicas yet, and those of {} are unreachable; `sojourn cluster remove` replaces a lost node",
@@ -163,11 +148,7 @@ fn predecessors(cluster: &ClusterState, me: NodeId) -> impl Iterator<Item = Node
 /// Whether this node's voting replicas have caught up with their owners.
 fn caught_up(api: &ApiContext) -> Result<(), String> {
     let (me, heard) = (api.membership.me, api.topology.heard());
-    if api
-        .topology
-        .cluster()
-        .present()
-        .any(|node| node.id != me && !heard.contains_key(&node.id))
+    if api.topology.cluster().present().any(|node| node.id != me && !heard.contains_key(&node.id))
         && !api.arrival.0.load(Ordering::Relaxed)
     {
         return Err("this node is starting: it has not contacted all other nodes yet".to_owned());
@@ -179,17 +160,9 @@ fn caught_up(api: &ApiContext) -> Result<(), String> {
             && group.members().voters.contains(&me)
             && api.topology.claimed(group.id()).is_some()
     });
-    match behind
-        .iter()
-        .map(|shard| shard.number)
-        .collect::<Vec<_>>()
-        .as_slice()
-    {
+    match behind.iter().map(|shard| shard.number).collect::<Vec<_>>().as_slice() {
         [] => Ok(()),
-        behind => Err(format!(
-            "this node is catching up on {}",
-            listed("shard", behind)
-        )),
+        behind => Err(format!("this node is catching up on {}", listed("shard", behind))),
     }
 }
 
@@ -200,9 +173,7 @@ fn caught_up(api: &ApiContext) -> Result<(), String> {
 pub fn of_cluster(api: &ApiContext) -> Result<String, String> {
     // Capacity does not affect readiness, so probes do not measure it.
     let problems = super::problems::of(&crate::membership::status::of(&api.membership));
-    if let Some(worst) = problems
-        .first()
-        .filter(|worst| worst.level() == HealthLevel::Unavailable)
+    if let Some(worst) = problems.first().filter(|worst| worst.level() == HealthLevel::Unavailable)
     {
         return Err(format!("{}; {}", worst.text, worst.advice));
     }
@@ -215,23 +186,13 @@ pub fn of_cluster(api: &ApiContext) -> Result<String, String> {
         }
     }
     if !opening.is_empty() {
-        return Err(format!(
-            "shards without an owner here: {}",
-            opening.join(", ")
-        ));
+        return Err(format!("shards without an owner here: {}", opening.join(", ")));
     }
     if !closed.is_empty() {
-        return Err(format!(
-            "replicas that are closed here: {}",
-            closed.join(", ")
-        ));
+        return Err(format!("replicas that are closed here: {}", closed.join(", ")));
     }
     can_serve(api)?;
     caught_up(api)?;
-    let degraded = problems
-        .iter()
-        .filter(|problem| problem.level() == HealthLevel::Degraded);
-    Ok(degraded
-        .map(|problem| format!("degraded: {}\n", problem.text))
-        .collect())
+    let degraded = problems.iter().filter(|problem| problem.level() == HealthLevel::Degraded);
+    Ok(degraded.map(|problem| format!("degraded: {}\n", problem.text)).collect())
 }

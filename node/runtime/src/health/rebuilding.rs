@@ -8,10 +8,7 @@ pub(super) fn check(node: &NodeStatus, problems: &mut Problems) {
     if !node.reachable {
         return;
     }
-    let lost = format!(
-        "the disk of {} lost entries that it had acknowledged",
-        label(node)
-    );
+    let lost = format!("the disk of {} lost entries that it had acknowledged", label(node));
 
     if node.replicas_rebuilding > 0 {
         problems.add(
@@ -27,10 +24,7 @@ pub(super) fn check(node: &NodeStatus, problems: &mut Problems) {
         problems.add(
             Kind::ReplicaRebuilt,
             Notice,
-            format!(
-                "{lost}; its peers have rebuilt {} of its replicas",
-                node.replicas_rebuilt
-            ),
+            format!("{lost}; its peers have rebuilt {} of its replicas", node.replicas_rebuilt),
             "check its disk; this notice ends when the node restarts",
         );
     }

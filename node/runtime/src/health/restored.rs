@@ -14,11 +14,7 @@ pub(super) fn paused(state: &CatalogState) -> Vec<HealthProblem> {
     };
     let mut found = Vec::new();
     let mut add = |noun: &str, name: &str, workspace: &str, note: &str, verb: &str| {
-        if state
-            .workspaces
-            .get(workspace)
-            .is_none_or(|w| w.deleted_at.is_none())
-        {
+        if state.workspaces.get(workspace).is_none_or(|w| w.deleted_at.is_none()) {
             let colon = if note.is_empty() { "" } else { ": " };
             let text = format!("{noun} {name} in workspace {workspace} is not active{colon}{note}");
             let command = format!("`sojourn {noun} {verb} {name} --workspace {workspace}`");
@@ -37,13 +33,7 @@ pub(super) fn paused(state: &CatalogState) -> Vec<HealthProblem> {
         if one.created_at < restored.at
             && batches::enrolment(one).is_none_or(|e| e.broadcast.is_empty())
         {
-            add(
-                "batch",
-                &one.number.to_string(),
-                &one.workspace,
-                &one.note,
-                "resume",
-            );
+            add("batch", &one.number.to_string(), &one.workspace, &one.note, "resume");
         }
     }
     let is_resending = state.cluster.is_suspended() || state.sending.holds_timers();
@@ -65,12 +55,7 @@ pub(super) fn paused(state: &CatalogState) -> Vec<HealthProblem> {
 }
 
 fn undecided(definition: &ChangedDefinition) -> HealthProblem {
-    let ChangedDefinition {
-        kind,
-        workspace,
-        name,
-        ..
-    } = definition;
+    let ChangedDefinition { kind, workspace, name, .. } = definition;
     let (what, remedy) = match definition.change() {
         ChangeSinceBackup::Deleted => ("deleted", "delete"),
         _ => ("changed", "put"),

@@ -32,10 +32,7 @@ pub(super) fn check(status: &ClusterStatus, problems: &mut Problems) {
 
 fn slow(node: &NodeStatus, problems: &mut Problems) {
     let (level, how) = match node.lagging {
-        true => (
-            Degraded,
-            "much slower than the others, so it hands over its shards",
-        ),
+        true => (Degraded, "much slower than the others, so it hands over its shards"),
         false => (Notice, "slow, so requests take longer"),
     };
     let text = format!("the disk or processor of {} is {how}", label(node));
@@ -49,20 +46,13 @@ fn address(node: &NodeStatus) -> &str {
 }
 
 fn cut_off(node: &NodeStatus, status: &ClusterStatus, problems: &mut Problems) {
-    let callers = status
-        .nodes
-        .iter()
-        .filter(|other| other.broken_links.contains(&id(node)));
+    let callers = status.nodes.iter().filter(|other| other.broken_links.contains(&id(node)));
     let callers: Vec<u64> = callers.map(id).collect();
     let names = NodeNames::of(status);
 
     let mut text = format!("{} is running but cut off from the majority", label(node));
     if !callers.is_empty() {
-        text += &format!(
-            "; {} cannot connect to it at {}",
-            names.nodes(&callers),
-            address(node)
-        );
+        text += &format!("; {} cannot connect to it at {}", names.nodes(&callers), address(node));
     }
     if !node.broken_links.is_empty() {
         text += &format!("; it cannot connect to {}", names.nodes(&node.broken_links));
@@ -77,12 +67,8 @@ fn broken_links(node: &NodeStatus, status: &ClusterStatus, problems: &mut Proble
         if !has_detour && !node.broken_links.contains(&id(other)) {
             continue;
         }
-        let mut text = format!(
-            "{} cannot connect to {} at {}",
-            label(node),
-            label(other),
-            address(other)
-        );
+        let mut text =
+            format!("{} cannot connect to {} at {}", label(node), label(other), address(other));
         if has_detour {
             text += ", and reaches it through a third node";
         }

@@ -16,19 +16,13 @@ const IN_USE: i64 = 100 * DAY;
 pub(super) fn expiring(access: &AccessState, now: i64) -> Vec<HealthProblem> {
     // A pipeline that creates a token for each run gives them all the same label.
     let mut newest = BTreeMap::<(u64, &str), i64>::new();
-    for token in access
-        .credentials()
-        .filter(|token| token.last_used_at.is_some())
-    {
-        let at = newest
-            .entry((token.principal, token.name.as_str()))
-            .or_default();
+    for token in access.credentials().filter(|token| token.last_used_at.is_some()) {
+        let at = newest.entry((token.principal, token.name.as_str())).or_default();
         *at = token.created_at.max(*at);
     }
     let warn = |token: &Credential| {
-        let expires_at = token
-            .expires_at
-            .filter(|at| (now - WARNING..now + WARNING).contains(at))?;
+        let expires_at =
+            token.expires_at.filter(|at| (now - WARNING..now + WARNING).contains(at))?;
         let used_at = token.last_used_at.filter(|at| now - at < IN_USE)?;
         let principal = access.principal(token.principal).filter(|p| !p.disabled)?;
         let scope = match principal.account.as_ref()?.workspace.as_str() {
@@ -40,16 +34,9 @@ pub(super) fn expiring(access: &AccessState, now: i64) -> Vec<HealthProblem> {
             return None;
         }
         let (id, account) = (&token.id, &principal.name);
-        let verb = if expires_at <= now {
-            "expired"
-        } else {
-            "expires"
-        };
+        let verb = if expires_at <= now { "expired" } else { "expires" };
         let advice = if !token.replaced_by.is_empty() {
-            format!(
-                "give the application its replacement, {}",
-                token.replaced_by
-            )
+            format!("give the application its replacement, {}", token.replaced_by)
         } else if expires_at <= now {
             format!("replace it with `sojourn token new {account} {scope}`")
         } else {
@@ -63,10 +50,7 @@ pub(super) fn expiring(access: &AccessState, now: i64) -> Vec<HealthProblem> {
             format!("{advice}, or revoke it if it is no longer needed"),
         ))
     };
-    access
-        .credentials()
-        .filter_map(|token| warn(token))
-        .collect()
+    access.credentials().filter_map(|token| warn(token)).collect()
 }
 
 #[cfg(test)]
@@ -101,11 +85,7 @@ mod tests {
                 credentials: vec![token(0, old), token(80, new)],
                 ..Default::default()
             }));
-            assert_eq!(
-                expiring(&access, today * DAY).len(),
-                expected,
-                "{old:?} {new:?} {today}"
-            );
+            assert_eq!(expiring(&access, today * DAY).len(), expected, "{old:?} {new:?} {today}");
         }
     }
 }

@@ -103,9 +103,7 @@ async fn transcode(
 ) -> Result<Response, Status> {
     let input = operation.method.input();
     let message = convert(body, move |json| request::to_protobuf(input, json)).await?;
-    let Ok(response) = services
-        .oneshot(grpc_request(operation, parts, &message)?)
-        .await;
+    let Ok(response) = services.oneshot(grpc_request(operation, parts, &message)?).await;
     let (head, body) = response.into_parts();
     let body = body.collect().await.map_err(internal)?;
     // An error arrives in the headers, and success in the trailers.

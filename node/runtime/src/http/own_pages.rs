@@ -35,10 +35,7 @@ impl OwnPages {
             let authority = name.split('/').next()?.parse::<Authority>().ok()?;
             Some(authority.host().to_ascii_lowercase())
         };
-        OwnPages {
-            names: named.into_iter().flatten().filter_map(host).collect(),
-            console: None,
-        }
+        OwnPages { names: named.into_iter().flatten().filter_map(host).collect(), console: None }
     }
 
     /// Also admits the pages at this URL.
@@ -67,9 +64,7 @@ impl OwnPages {
         if self.console.as_deref() == Some(origin) {
             return true;
         }
-        let from = origin
-            .strip_prefix("http://")
-            .or_else(|| origin.strip_prefix("https://"));
+        let from = origin.strip_prefix("http://").or_else(|| origin.strip_prefix("https://"));
         // The origin must match the host, and the host must be one of our names, to prevent DNS rebinding.
         match (from, host) {
             (Some(from), Some(host)) => from.eq_ignore_ascii_case(host) && self.is_own(host),
@@ -95,10 +90,7 @@ impl<S> Layer<S> for OwnPages {
     type Service = Guarded<S>;
 
     fn layer(&self, inner: S) -> Guarded<S> {
-        Guarded {
-            inner,
-            pages: self.clone(),
-        }
+        Guarded { inner, pages: self.clone() }
     }
 }
 

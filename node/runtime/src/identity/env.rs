@@ -145,10 +145,7 @@ impl Roster for Catalog {
         let nodes = cluster.nodes.values();
         nodes
             .map(|node| {
-                (
-                    node.id,
-                    (state_of(node) != v1::NodeState::Removed).then(|| node.peer.clone()),
-                )
+                (node.id, (state_of(node) != v1::NodeState::Removed).then(|| node.peer.clone()))
             })
             .collect()
     }

@@ -90,8 +90,7 @@ impl Founder {
             (Some(at), from) if at.elapsed() < LISTEN_FOR * 2 => Err(Obstacle::Cluster(format!(
                 "a running cluster expects one of its nodes at this address; if this node has lost its disk, start it \
                  with --join {}",
-                from.as_deref()
-                    .unwrap_or("and the peer address of another node")
+                from.as_deref().unwrap_or("and the peer address of another node")
             ))),
             _ => found,
         }
@@ -103,10 +102,7 @@ impl Founder {
             *self.called.lock() = (Some(Instant::now()), Some(address_of(other).to_owned()));
         }
         Introduction {
-            starts: vec![wire::Start {
-                id: self.id,
-                ..Default::default()
-            }],
+            starts: vec![wire::Start { id: self.id, ..Default::default() }],
             beginning: self.beginning.load(Ordering::SeqCst),
             ..Introduction::default()
         }

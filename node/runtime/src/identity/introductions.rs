@@ -78,11 +78,7 @@ pub(super) struct PeerFindings {
 }
 
 fn start_of(known: &[KnownNode], node: NodeId) -> Option<&Start> {
-    known
-        .iter()
-        .find(|known| known.node == node)?
-        .start
-        .as_ref()
+    known.iter().find(|known| known.node == node)?.start.as_ref()
 }
 
 fn runs_already(node: NodeId, address: &str) -> String {
@@ -116,10 +112,7 @@ impl Introductions {
         let mut refusals = self.refusal.subscribe();
         let refusal = refusals.wait_for(Option::is_some).await;
         match refusal.ok().and_then(|refusal| refusal.clone()) {
-            Some(Refusal {
-                why,
-                witness: Some(witness),
-            }) => NodeError::OlderCopy { why, witness },
+            Some(Refusal { why, witness: Some(witness) }) => NodeError::OlderCopy { why, witness },
             Some(Refusal { why, witness: None }) => NodeError::of_refusal(why, NodeError::Refused),
             None => NodeError::Refused(String::new()),
         }
@@ -212,10 +205,7 @@ impl Introductions {
     /// Why another process would refuse this one.
     fn objection_of(&self, other: &Introduction, own: &Introduction) -> Option<Refusal> {
         if !other.refusal.is_empty() {
-            return Some(Refusal {
-                why: other.refusal.clone(),
-                witness: None,
-            });
+            return Some(Refusal { why: other.refusal.clone(), witness: None });
         }
         let seen = start_of(&other.known, self.me)?;
         if peers_file::continues(&own.starts, seen) {
@@ -229,10 +219,7 @@ impl Introductions {
              `sojourn restore COPY --data NEW`",
             other.node, self.me, seen.peer
         );
-        Some(Refusal {
-            why,
-            witness: Some(witness),
-        })
+        Some(Refusal { why, witness: Some(witness) })
     }
 
     /// The refusal for a process of `node`, if another one answers at this address.
@@ -248,17 +235,13 @@ impl Introductions {
         let mut file = self.file.lock().clone();
         let before = start_of(&file.known, other.node).cloned();
         // Another process may have been admitted during the check.
-        let is_overtaken = before
-            .as_ref()
-            .is_some_and(|seen| !peers_file::continues(&other.starts, seen));
+        let is_overtaken =
+            before.as_ref().is_some_and(|seen| !peers_file::continues(&other.starts, seen));
         if is_overtaken || self.refusal.borrow().is_some() {
             return;
         }
         file.known.retain(|known| known.node != other.node);
-        file.known.push(KnownNode {
-            node: other.node,
-            start: Some(start.clone()),
-        });
+        file.known.push(KnownNode { node: other.node, start: Some(start.clone()) });
         // A peer's beat count is saved with this node's next beat.
         if before.is_none_or(|before| before.id != start.id) {
             self.write(file.clone()).await;
@@ -267,10 +250,8 @@ impl Introductions {
         let mut seen = self.seen.lock();
         seen.lost.remove(&other.node);
         seen.met.insert(other.node, start.peer.clone());
-        let hints = other
-            .known
-            .iter()
-            .filter_map(|known| Some((known.node, known.start.clone()?.peer)));
+        let hints =
+            other.known.iter().filter_map(|known| Some((known.node, known.start.clone()?.peer)));
         seen.hints.extend(hints);
         self.env.admit(other.node, start.id, start.peer.clone());
     }
@@ -304,8 +285,7 @@ impl Introductions {
         if file.known.is_empty() || self.refusal.borrow().is_some() {
             return;
         }
-        file.known
-            .retain(|known| !self.seen.lock().removed.contains(&known.node));
+        file.known.retain(|known| !self.seen.lock().removed.contains(&known.node));
         if let Some(own) = file.starts.last_mut() {
             own.beats += 1;
         }
@@ -336,18 +316,12 @@ impl IdentityService {
         let mut refusal = None;
         if other.cluster == this.cluster {
             // Spawned so that a disconnecting caller cannot interrupt the file write.
-            refusal = tokio::spawn(async move { this.meet(&other).await })
-                .await
-                .ok()
-                .flatten();
+            refusal = tokio::spawn(async move { this.meet(&other).await }).await.ok().flatten();
         } else if other.expected != 0 {
             this.seen.lock().claimed = Some((other, Instant::now()));
             this.news.notify_one();
         }
-        Ok(Response::new(Introduction {
-            refusal: refusal.unwrap_or_default(),
-            ..self.0.own()
-        }))
+        Ok(Response::new(Introduction { refusal: refusal.unwrap_or_default(), ..self.0.own() }))
     }
 }
 

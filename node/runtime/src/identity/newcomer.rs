@@ -74,10 +74,7 @@ pub(crate) async fn settle(
     // Real processes get random IDs. Simulations number theirs.
     #[allow(clippy::disallowed_methods)]
     let id = rand::random();
-    let this = Newcomer {
-        founder: Arc::new(Founder::new(id)),
-        inits,
-    };
+    let this = Newcomer { founder: Arc::new(Founder::new(id)), inits };
     let _served = this.serve(config, grpc, peer)?;
     if !seeds.is_empty() {
         // `systemctl start` must return before anyone can run `cluster init`.
@@ -110,10 +107,7 @@ pub(crate) async fn settle(
             }
             joined => joined?,
         };
-        let join::NotJoined {
-            why,
-            awaits_cluster,
-        } = match joined {
+        let join::NotJoined { why, awaits_cluster } = match joined {
             Ok(answer) => {
                 let folder = new.begin(Some(answer.cluster.clone()), answer.node, answer.level)?;
                 tracing::info!(
@@ -181,9 +175,7 @@ pub(crate) async fn settle(
 /// Duplicates the socket, so that the node can keep serving it afterwards.
 fn share(listener: &TcpListener) -> Result<TcpListener, NodeError> {
     let shared = listener.as_fd().try_clone_to_owned();
-    shared
-        .and_then(|fd| TcpListener::from_std(fd.into()))
-        .map_err(|e| NodeError::other(&e))
+    shared.and_then(|fd| TcpListener::from_std(fd.into())).map_err(|e| NodeError::other(&e))
 }
 
 fn waits() -> http::Response<axum::body::Body> {
@@ -213,9 +205,7 @@ impl Newcomer {
         let settled = CancellationToken::new();
         let routes = Routes::from(axum::Router::new().fallback(async || waits()));
         let routes = routes.add_service(v1::setup_server::SetupServer::new(self.clone()));
-        let server = tonic::transport::Server::builder()
-            .layer(grpc.admission)
-            .add_routes(routes);
+        let server = tonic::transport::Server::builder().layer(grpc.admission).add_routes(routes);
         let closing = settled.clone().cancelled_owned();
         tokio::spawn(server.serve_with_incoming_shutdown(grpc.incoming, closing));
         Ok((transport, settled.drop_guard()))
@@ -236,11 +226,7 @@ impl Newcomer {
         // A failed send drops the reply channel, which is handled below.
         drop(self.inits.send((request.into_inner(), answer)).await);
         let settled = |_| {
-            with_reason(
-                Code::FailedPrecondition,
-                "begun",
-                "this node already belongs to a cluster",
-            )
+            with_reason(Code::FailedPrecondition, "begun", "this node already belongs to a cluster")
         };
         answered.await.map_err(settled)?.map(Response::new)
     }

@@ -70,12 +70,7 @@ pub fn check_identity(file: &PeersFile, folder: &Folder) -> Result<(), NodeError
 pub fn add_start(starts: &mut Vec<Start>, id: u64, peer: String) {
     let number = starts.last().map_or(1, |last| last.number + 1);
     starts.drain(..starts.len().saturating_sub(STARTS - 1));
-    starts.push(Start {
-        number,
-        id,
-        beats: 0,
-        peer,
-    });
+    starts.push(Start { number, id, beats: 0, peer });
 }
 
 /// Whether a folder with these starts still has everything that it had at `seen`.
@@ -86,9 +81,7 @@ pub fn continues(starts: &[Start], seen: &Start) -> bool {
     }
     match starts.iter().find(|start| start.number == seen.number) {
         Some(start) => start.id == seen.id && start.beats >= seen.beats,
-        None => starts
-            .first()
-            .is_some_and(|oldest| seen.number < oldest.number),
+        None => starts.first().is_some_and(|oldest| seen.number < oldest.number),
     }
 }
 

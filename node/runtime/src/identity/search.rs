@@ -48,13 +48,10 @@ impl Search {
         {
             return this.refuse(why, false).await;
         }
-        let asks = self
-            .candidates()
-            .into_iter()
-            .filter_map(|(address, candidate)| {
-                let channel = this.env.connect(&address)?;
-                Some(self.ask(address, channel, candidate.expected))
-            });
+        let asks = self.candidates().into_iter().filter_map(|(address, candidate)| {
+            let channel = this.env.connect(&address)?;
+            Some(self.ask(address, channel, candidate.expected))
+        });
         futures::future::join_all(asks).await;
     }
 
@@ -125,9 +122,8 @@ impl Search {
     fn candidates(&self) -> BTreeMap<String, Candidate> {
         let this = &self.introductions;
         let known = this.own().known.into_iter();
-        let mut members: Vec<(NodeId, String)> = known
-            .filter_map(|known| Some((known.node, known.start?.peer)))
-            .collect();
+        let mut members: Vec<(NodeId, String)> =
+            known.filter_map(|known| Some((known.node, known.start?.peer))).collect();
         members.extend(this.env.addresses());
         let listed = self.catalog.get().map(|catalog| catalog.nodes());
         let mut seen = this.seen.lock();
@@ -145,21 +141,12 @@ impl Search {
         let any_missing = members.iter().any(|(node, _)| found(node).is_none());
         let mut candidates = BTreeMap::new();
         for seed in &self.seeds {
-            candidates.insert(
-                seed.clone(),
-                Candidate {
-                    expected: 0,
-                    every: every(any_missing),
-                },
-            );
+            candidates.insert(seed.clone(), Candidate { expected: 0, every: every(any_missing) });
         }
         for (expected, address) in members {
             let found = found(&expected);
             let every = every(found.is_none());
-            candidates.insert(
-                found.cloned().unwrap_or(address),
-                Candidate { expected, every },
-            );
+            candidates.insert(found.cloned().unwrap_or(address), Candidate { expected, every });
         }
         candidates
     }
@@ -167,19 +154,12 @@ impl Search {
     /// Introduces this process at an address, and returns that address.
     async fn ask(&self, address: String, channel: Arc<dyn Connection>, expected: NodeId) -> String {
         let this = &self.introductions;
-        let own = Introduction {
-            expected,
-            ..this.own()
-        };
+        let own = Introduction { expected, ..this.own() };
         // The peer may have to ask a third node first.
         match introduce(&*channel, own, ANSWER_WITHIN * 2).await {
             Ok(other) if other.cluster == this.cluster => drop(this.meet(&other).await),
             Ok(other) if !other.cluster.is_empty() && self.seeds.contains(&address) => {
-                let before = this
-                    .seen
-                    .lock()
-                    .foreign
-                    .insert(address.clone(), other.cluster);
+                let before = this.seen.lock().foreign.insert(address.clone(), other.cluster);
                 if before.is_none() {
                     tracing::error!(address, "cluster.join names a node of another cluster");
                 }
@@ -225,11 +205,8 @@ impl Search {
         let foreign = seen.foreign.iter().map(|(address, cluster)| {
             format!("cluster.join names {address}, which belongs to another cluster, {cluster}")
         });
-        let claimed = seen
-            .claimed
-            .iter()
-            .filter(|(_, at)| at.elapsed() < EVERY)
-            .map(|(other, _)| {
+        let claimed =
+            seen.claimed.iter().filter(|(_, at)| at.elapsed() < EVERY).map(|(other, _)| {
                 format!(
                     "another cluster, {} at {}, expects its node {} at this address",
                     other.cluster,

@@ -27,11 +27,7 @@ enum Wake {
 impl OwnerLoop {
     /// Takes a turn after each `interval`.
     pub fn every(membership: &Arc<ClusterContext>, interval: Duration) -> OwnerLoop {
-        OwnerLoop {
-            membership: membership.clone(),
-            interval,
-            wake: Wake::Nothing,
-        }
+        OwnerLoop { membership: membership.clone(), interval, wake: Wake::Nothing }
     }
 
     /// Also takes a turn at once, and whenever the catalog's view changes.

@@ -64,10 +64,9 @@ impl AdminSocket {
 
     pub(super) fn incoming(&self) -> io::Result<impl Stream<Item = Accepted> + Send + use<>> {
         let listener = UnixListener::from_std(self.listener.try_clone()?)?;
-        Ok(futures::stream::unfold(
-            listener,
-            |mut listener| async move { Some((accept_owner(&mut listener).await, listener)) },
-        ))
+        Ok(futures::stream::unfold(listener, |mut listener| async move {
+            Some((accept_owner(&mut listener).await, listener))
+        }))
     }
 }
 
@@ -78,10 +77,7 @@ async fn accept_owner(listener: &mut UnixListener) -> Accepted {
         let (stream, _) = axum::serve::Listener::accept(listener).await;
         let user = stream.peer_cred().ok().map(|peer| peer.uid());
         if user == Some(own) || user == Some(0) {
-            let connection = Connection {
-                socket_owner: true,
-                ..Connection::default()
-            };
+            let connection = Connection { socket_owner: true, ..Connection::default() };
             return Accepted::new(stream, connection);
         }
         tracing::warn!(user, "refused another user's connection to {ADMIN_SOCKET}");

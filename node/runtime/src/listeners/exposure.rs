@@ -13,13 +13,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use url::{Host, Url};
 
 /// The headers that proxies add, besides those that start with `x-forwarded-`.
-const PROXY_HEADERS: [&str; 5] = [
-    "forwarded",
-    "via",
-    "x-real-ip",
-    "cf-connecting-ip",
-    "true-client-ip",
-];
+const PROXY_HEADERS: [&str; 5] =
+    ["forwarded", "via", "x-real-ip", "cf-connecting-ip", "true-client-ip"];
 
 /// A way for other machines to reach a node's API.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -140,9 +135,7 @@ pub fn warning(membership: &ClusterContext) -> String {
 fn peer_entrance(membership: &ClusterContext) -> Option<String> {
     let heard = membership.topology.heard();
     let cluster = membership.topology.cluster();
-    let reports = cluster
-        .present()
-        .filter_map(|node| heard.get(&node.id)?.status.as_ref());
+    let reports = cluster.present().filter_map(|node| heard.get(&node.id)?.status.as_ref());
     let mut entrances = reports.map(|report| &report.open_entrance);
     entrances.find(|entrance| !entrance.is_empty()).cloned()
 }
@@ -195,12 +188,7 @@ mod tests {
 
     #[test]
     fn a_url_for_loopback_or_for_the_public_port_is_not_an_entrance() {
-        for url in [
-            "",
-            "http://localhost:7411",
-            "http://127.0.0.1",
-            "http://[::1]:7411",
-        ] {
+        for url in ["", "http://localhost:7411", "http://127.0.0.1", "http://[::1]:7411"] {
             assert_eq!(exposure(|_| ()).entrance(Some(url)), None, "{url}");
         }
 

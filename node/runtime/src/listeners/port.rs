@@ -147,10 +147,7 @@ impl Accepted {
     }
 
     fn plain(stream: connections::Connection, address: SocketAddr) -> Accepted {
-        let connection = Connection {
-            address: Some(address),
-            ..Connection::default()
-        };
+        let connection = Connection { address: Some(address), ..Connection::default() };
         Accepted::new(stream, connection)
     }
 }

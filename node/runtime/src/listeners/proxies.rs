@@ -18,9 +18,7 @@ impl TrustedProxies {
     /// A message that names the invalid entry.
     pub fn parse(entries: &[String]) -> Result<TrustedProxies, String> {
         if entries.len() > MAX_NETWORKS {
-            return Err(format!(
-                "listen.trusted_proxies may have at most {MAX_NETWORKS} entries"
-            ));
+            return Err(format!("listen.trusted_proxies may have at most {MAX_NETWORKS} entries"));
         }
         let read = |entry: &String| match Network::parse(entry) {
             Some(network) if network.prefix > 0 => Ok(network),

@@ -21,9 +21,7 @@ fn is_exposed(address: SocketAddr) -> bool {
 
 /// Returns an address at which other machines can reach the API.
 pub(super) fn exposed_address(listen: &Listen) -> Option<SocketAddr> {
-    [listen.grpc, listen.http]
-        .into_iter()
-        .find(|a| is_exposed(*a))
+    [listen.grpc, listen.http].into_iter().find(|a| is_exposed(*a))
 }
 
 /// Lists what would keep this node from starting in a guarded cluster.
@@ -66,9 +64,7 @@ pub fn enforce(obstacles: &[String]) -> Result<(), String> {
         return Ok(());
     }
     let obstacles = obstacles.join("; ");
-    Err(format!(
-        "this node cannot run with access control: {obstacles}"
-    ))
+    Err(format!("this node cannot run with access control: {obstacles}"))
 }
 
 /// Returns whether the cluster is known to be guarded without opening its catalog.

@@ -32,9 +32,11 @@ pub(crate) struct GrpcPorts {
 impl GrpcPorts {
     /// Accepts on both through new handles, so that one server can take over from another.
     pub fn new(port: &Port, socket: Option<&AdminSocket>) -> Result<GrpcPorts, NodeError> {
-        let tcp = stream::unfold(port.share()?, |mut port| async move {
-            Some((port.next().await, port))
-        });
+        let tcp =
+            stream::unfold(
+                port.share()?,
+                |mut port| async move { Some((port.next().await, port)) },
+            );
         let local = socket.map(AdminSocket::incoming).transpose();
         let local = local.map_err(|e| NodeError::other(&e))?;
         let accepted = match local {

@@ -67,10 +67,7 @@ fn load(reader: &mut Reader, files: &ClientTls, peer_ca: Option<&Path>) -> Resul
         Some(path) => {
             let authorities = reader.authorities(path, &chain)?;
             if let Some(peer_ca) = peer_ca
-                && are_related(
-                    &authorities,
-                    &reader.certificates("CA certificate", peer_ca)?,
-                )
+                && are_related(&authorities, &reader.certificates("CA certificate", peer_ca)?)
             {
                 return Err(format!(
                     "client_ca ({}) shares an authority with listen.peer_tls.ca ({}), so a client could pose as a node; \
@@ -101,19 +98,14 @@ fn load(reader: &mut Reader, files: &ClientTls, peer_ca: Option<&Path>) -> Resul
         .with_single_cert(chain, key)
         .map_err(unusable)?;
     config.alpn_protocols = vec![b"h2".to_vec(), b"http/1.1".to_vec()];
-    Ok(Loaded {
-        config: Arc::new(config),
-        names,
-    })
+    Ok(Loaded { config: Arc::new(config), names })
 }
 
 /// Returns whether an authority in one list is the same as one in the other, or issued it.
 fn are_related(one: &[CertificateDer<'_>], other: &[CertificateDer<'_>]) -> bool {
     let is_same_or_issuer = |parent: &CertificateDer<'_>, child: &CertificateDer<'_>| {
-        let anchors = (
-            webpki::anchor_from_trusted_cert(parent),
-            webpki::anchor_from_trusted_cert(child),
-        );
+        let anchors =
+            (webpki::anchor_from_trusted_cert(parent), webpki::anchor_from_trusted_cert(child));
         let (Ok(parent), Ok(own)) = anchors else {
             return false;
         };

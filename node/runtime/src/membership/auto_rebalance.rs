@@ -72,8 +72,7 @@ impl Spared {
             Some(v1::wish::Wish::Remove(node)) => Some(node),
             _ => None,
         });
-        self.nodes
-            .extend(removed.filter(|node| away.contains(node)));
+        self.nodes.extend(removed.filter(|node| away.contains(node)));
     }
 }
 
@@ -129,11 +128,7 @@ pub async fn run(membership: Arc<ClusterContext>, config: config::Cluster) {
         } else {
             continue;
         };
-        let now = Tried {
-            wanted: wanted.clone(),
-            position: cluster.position,
-            away: lost,
-        };
+        let now = Tried { wanted: wanted.clone(), position: cluster.position, away: lost };
         let again = |(last, at): &(Tried, Instant)| *last != now || at.elapsed() > ANYWAY;
         if !tried.as_ref().is_none_or(again) {
             continue;
@@ -171,10 +166,7 @@ impl OwnerSince {
 fn lacks_members(membership: &ClusterContext) -> bool {
     let status = super::status::of(membership);
     let wanted = super::status::wanted_replicas(&status);
-    status
-        .shards
-        .iter()
-        .any(|shard| super::status::differs(shard) || shard.layout.len() < wanted)
+    status.shards.iter().any(|shard| super::status::differs(shard) || shard.layout.len() < wanted)
 }
 
 /// Whether an active node has no replicas, other than because its rebalance was cancelled.
@@ -216,10 +208,7 @@ fn to_remove(
 /// The unreachable nodes, with the reasons.
 pub fn away(membership: &ClusterContext) -> BTreeMap<NodeId, String> {
     let heard = membership.topology.heard();
-    heard
-        .into_iter()
-        .filter_map(|(node, heard)| Some((node, heard.why?)))
-        .collect()
+    heard.into_iter().filter_map(|(node, heard)| Some((node, heard.why?))).collect()
 }
 
 /// Starts a change, unless it would have no effect.
@@ -231,26 +220,19 @@ async fn begin(
     let (wishes, reason) = match wanted {
         Wanted::Remove(nodes) => {
             let (nodes, reasons): (Vec<NodeId>, Vec<String>) = nodes.into_iter().unzip();
-            let remove = |node| v1::Wish {
-                wish: Some(v1::wish::Wish::Remove(node)),
-            };
+            let remove = |node| v1::Wish { wish: Some(v1::wish::Wish::Remove(node)) };
             (nodes.into_iter().map(remove).collect(), reasons.join("; "))
         }
         Wanted::Heal => (Vec::new(), "shards have too few members".to_owned()),
         Wanted::Spread => (Vec::new(), "a node has joined".to_owned()),
     };
-    let (away, voters) = (
-        away(membership),
-        membership.catalog.group().members().voters,
-    );
+    let (away, voters) = (away(membership), membership.catalog.group().members().voters);
     let position = cluster.position;
     let (id, asked) = (change_id(), wishes.clone());
     // Planning is slow with many shards, so it runs on another thread, on a snapshot.
     let planned =
         tokio::task::spawn_blocking(move || changes::plan(&cluster, &asked, &away, &voters)).await;
-    let planned = planned
-        .map_err(|e| e.to_string())??
-        .healing(&super::status::of(membership));
+    let planned = planned.map_err(|e| e.to_string())??.healing(&super::status::of(membership));
     if planned.is_empty() {
         return Ok(());
     }

@@ -75,37 +75,22 @@ pub async fn as_it_is(
                     "leaving a shard of a cancelled change as it is"
                 );
                 unasked.push(number);
-                let mut both = before
-                    .get(usize::from(number))
-                    .map_or_else(Vec::new, |b| b.voters.clone());
+                let mut both =
+                    before.get(usize::from(number)).map_or_else(Vec::new, |b| b.voters.clone());
                 both.extend(
-                    wanted
-                        .iter()
-                        .filter(|n| !both.contains(n))
-                        .copied()
-                        .collect::<Vec<_>>(),
+                    wanted.iter().filter(|n| !both.contains(n)).copied().collect::<Vec<_>>(),
                 );
                 // Nodes beyond the limit keep their replicas while they are members of the group.
                 both.truncate(MAX_VOTERS);
                 (both.iter().copied().collect(), both)
             }
         };
-        let mut named: Vec<NodeId> = both
-            .iter()
-            .filter(|n| voters.contains(n))
-            .copied()
-            .collect();
+        let mut named: Vec<NodeId> = both.iter().filter(|n| voters.contains(n)).copied().collect();
         named.extend(voters.iter().filter(|n| !both.contains(n)));
         shards.push(named);
     }
-    let layout = now
-        .follow(now.version() + 1, shards)
-        .map_err(|e| e.to_string())?;
-    Ok(AsItIs {
-        layout: layout_to_stored(&layout),
-        from: cluster.position,
-        unasked,
-    })
+    let layout = now.follow(now.version() + 1, shards).map_err(|e| e.to_string())?;
+    Ok(AsItIs { layout: layout_to_stored(&layout), from: cluster.position, unasked })
 }
 
 /// Completes any change of voters in progress, removes the learners and returns the voters.

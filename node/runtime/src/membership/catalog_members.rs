@@ -61,10 +61,7 @@ async fn adjust_catalog(membership: &Arc<ClusterContext>) -> Result<(), String> 
     let until = Instant::now() + STEP_WITHIN;
     let text = |e: sojourn_cluster::MemberError| e.to_string();
     if members.changing {
-        group
-            .change_voters(members.voters, until)
-            .await
-            .map_err(text)?;
+        group.change_voters(members.voters, until).await.map_err(text)?;
         return Err("its voters were being changed".into());
     }
     let present: BTreeSet<NodeId> = cluster.present().map(|n| n.id).collect();
@@ -72,9 +69,8 @@ async fn adjust_catalog(membership: &Arc<ClusterContext>) -> Result<(), String> 
         group.remove_learner(*node, until).await.map_err(text)?;
         return Err("removed a learner".into());
     }
-    let strangers = present
-        .iter()
-        .find(|n| !members.voters.contains(n) && !members.learners.contains(n));
+    let strangers =
+        present.iter().find(|n| !members.voters.contains(n) && !members.learners.contains(n));
     if let Some(node) = strangers {
         group.add_learner(*node, until).await.map_err(text)?;
         return Err("added a learner".into());
@@ -82,11 +78,8 @@ async fn adjust_catalog(membership: &Arc<ClusterContext>) -> Result<(), String> 
     let heard = membership.topology.heard();
     let reached =
         |id: &NodeId| *id == membership.me || heard.get(id).is_some_and(|h| h.why.is_none());
-    let active: Vec<NodeId> = cluster
-        .present()
-        .filter(|n| state_of(n) == v1::NodeState::Active)
-        .map(|n| n.id)
-        .collect();
+    let active: Vec<NodeId> =
+        cluster.present().filter(|n| state_of(n) == v1::NodeState::Active).map(|n| n.id).collect();
     let count = changes::catalog_voters(active.len()).max(1);
     // Prefer the current voters, and then reachable nodes.
     let mut ranked: Vec<NodeId> = active.clone();
@@ -95,13 +88,8 @@ async fn adjust_catalog(membership: &Arc<ClusterContext>) -> Result<(), String> 
     if wanted.is_empty() || wanted == members.voters {
         return Ok(());
     }
-    if let Some(node) = wanted
-        .iter()
-        .find(|id| !reached(id) && !members.voters.contains(id))
-    {
-        return Err(format!(
-            "node {node} should be a voter but cannot be reached"
-        ));
+    if let Some(node) = wanted.iter().find(|id| !reached(id) && !members.voters.contains(id)) {
+        return Err(format!("node {node} should be a voter but cannot be reached"));
     }
     for node in wanted.iter().filter(|id| !members.voters.contains(id)) {
         group.caught_up(*node, until).await.map_err(text)?;

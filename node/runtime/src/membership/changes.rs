@@ -43,31 +43,16 @@ impl Planned {
                 .iter()
                 .any(|n| n.reachable && n.info.as_ref().is_some_and(|info| info.id == *id))
         };
-        for found in status
-            .shards
-            .iter()
-            .filter(|shard| super::status::differs(shard))
-        {
+        for found in status.shards.iter().filter(|shard| super::status::differs(shard)) {
             let shard = ShardId(found.shard as u16);
             let voters = self.plan.target.voters(shard).to_vec();
-            let add: Vec<NodeId> = voters
-                .iter()
-                .filter(|node| !found.voters.contains(node))
-                .copied()
-                .collect();
+            let add: Vec<NodeId> =
+                voters.iter().filter(|node| !found.voters.contains(node)).copied().collect();
             let members = found.voters.iter().chain(&found.learners);
-            let remove = members
-                .filter(|node| !voters.contains(node))
-                .copied()
-                .collect();
+            let remove = members.filter(|node| !voters.contains(node)).copied().collect();
             // a move that waits for a node would hold up the change that removes it
             if add.iter().all(is_there) && self.plan.moves.iter().all(|m| m.shard != shard) {
-                self.plan.moves.push(Move {
-                    shard,
-                    add,
-                    remove,
-                    voters,
-                });
+                self.plan.moves.push(Move { shard, add, remove, voters });
             }
         }
         self
@@ -84,9 +69,7 @@ impl Planned {
         let shards = self.plan.moves.iter().map(|m| m.shard.0.into()).collect();
         // The node was unused, so record a plain removal.
         let wishes = wishes.into_iter().map(|wish| match wish.wish {
-            Some(Kind::RemoveUnused(node)) => v1::Wish {
-                wish: Some(Kind::Remove(node)),
-            },
+            Some(Kind::RemoveUnused(node)) => v1::Wish { wish: Some(Kind::Remove(node)) },
             _ => wish,
         });
         stored::BeginChange {
@@ -120,14 +103,11 @@ fn wished(
             Some(Kind::Activate(node)) => (node, v1::NodeState::Active),
             None => {
                 return Err(
-                    "a requested change is empty: expected drain, remove or activate".into(),
+                    "a requested change is empty: expected drain, remove or activate".into()
                 );
             }
         };
-        let known = cluster
-            .nodes
-            .get(&node)
-            .filter(|n| state_of(n) != v1::NodeState::Removed);
+        let known = cluster.nodes.get(&node).filter(|n| state_of(n) != v1::NodeState::Removed);
         let Some(known) = known else {
             // An operator who replaces a disk and then removes the old ID may find that the cluster was quicker.
             let was_replaced = cluster
@@ -151,10 +131,7 @@ fn wished(
                 names.node(node)
             ));
         }
-        if wished
-            .insert(node, state)
-            .is_some_and(|before| before != state)
-        {
+        if wished.insert(node, state).is_some_and(|before| before != state) {
             return Err(format!(
                 "two changes were requested for {}: expected one",
                 names.node(node)
@@ -185,10 +162,7 @@ pub fn plan(
         .nodes
         .values()
         .filter_map(|node| {
-            let state = wished
-                .get(&node.id)
-                .copied()
-                .unwrap_or_else(|| state_of(node));
+            let state = wished.get(&node.id).copied().unwrap_or_else(|| state_of(node));
             let standing = match state {
                 v1::NodeState::Active => Standing::Active,
                 v1::NodeState::Joining => Standing::Joining,
@@ -198,11 +172,7 @@ pub fn plan(
                 v1::NodeState::Removed if away.contains_key(&node.id) => Standing::Dead,
                 v1::NodeState::Removed | v1::NodeState::Unspecified => Standing::Draining,
             };
-            Some(PlanNode {
-                id: node.id,
-                zone: node.zone.clone(),
-                standing,
-            })
+            Some(PlanNode { id: node.id, zone: node.zone.clone(), standing })
         })
         .collect();
     let plan = planner::plan(&before, &nodes, PlacementPolicy::default())
@@ -222,12 +192,7 @@ pub fn plan(
     }
     let nodes = wished
         .into_iter()
-        .filter(|(node, state)| {
-            cluster
-                .nodes
-                .get(node)
-                .is_some_and(|n| state_of(n) != *state)
-        })
+        .filter(|(node, state)| cluster.nodes.get(node).is_some_and(|n| state_of(n) != *state))
         .map(|(node, state)| {
             let votes = votes.contains(&node) || catalog.contains(&node);
             let state = match state {
@@ -235,35 +200,19 @@ pub fn plan(
                 v1::NodeState::Removed if votes => v1::NodeState::Draining,
                 state => state,
             };
-            stored::NodeStateChange {
-                node,
-                state: state as u32,
-            }
+            stored::NodeStateChange { node, state: state as u32 }
         })
         .collect();
-    Ok(Planned {
-        before,
-        plan,
-        nodes,
-    })
+    Ok(Planned { before, plan, nodes })
 }
 
 /// Rewords the planner's errors that call for action on a machine, because it knows only IDs.
 fn explain(names: &NodeNames, error: &PlanError) -> String {
-    let PlanError::MajorityLost {
-        shard,
-        dead,
-        shards,
-        ..
-    } = error
-    else {
+    let PlanError::MajorityLost { shard, dead, shards, .. } = error else {
         return error.to_string();
     };
-    let others = if *shards > 1 {
-        format!(" (this affects {shards} shards)")
-    } else {
-        String::new()
-    };
+    let others =
+        if *shards > 1 { format!(" (this affects {shards} shards)") } else { String::new() };
     format!(
         "{}{others}; bring one of them back, or wait until their replicas have moved before removing them; {IF_LOST}",
         majority_lost(names, shard, dead)
@@ -320,10 +269,7 @@ fn loses_too_much(before: &Layout, moves: &[Move]) -> Option<String> {
 pub fn notes(planned: &Planned) -> Vec<String> {
     let least = |layout: &Layout| {
         let shards = 0..layout.shards();
-        shards
-            .map(|n| layout.voters(ShardId(n)).len())
-            .min()
-            .unwrap_or(0)
+        shards.map(|n| layout.voters(ShardId(n)).len()).min().unwrap_or(0)
     };
     let (before, after) = (least(&planned.before), least(&planned.plan.target));
     let fewer = after < before && after < FEW;
@@ -349,11 +295,7 @@ fn has_no_majority(
 ) -> Option<String> {
     moves.iter().find_map(|m| {
         let voters = before.voters(m.shard);
-        let gone: Vec<NodeId> = voters
-            .iter()
-            .filter(|v| away.contains_key(v))
-            .copied()
-            .collect();
+        let gone: Vec<NodeId> = voters.iter().filter(|v| away.contains_key(v)).copied().collect();
         (gone.len() * 2 >= voters.len()).then(|| {
             let why = majority_lost(names, m.shard, &gone);
             format!("{why}; bring one of them back first; {IF_LOST}")
@@ -367,11 +309,7 @@ pub fn catalog_lost(
     voters: &BTreeSet<NodeId>,
     away: &BTreeMap<NodeId, String>,
 ) -> Option<String> {
-    let gone: Vec<NodeId> = voters
-        .iter()
-        .filter(|v| away.contains_key(v))
-        .copied()
-        .collect();
+    let gone: Vec<NodeId> = voters.iter().filter(|v| away.contains_key(v)).copied().collect();
     (!gone.is_empty() && gone.len() * 2 >= voters.len()).then(|| {
         let why = majority_lost(names, "the catalog", &gone);
         format!("{why}; bring one of them back first; {IF_LOST}")
@@ -383,31 +321,20 @@ fn gets_some<'a>(
     away: &'a BTreeMap<NodeId, String>,
 ) -> Option<(NodeId, &'a String)> {
     let given: BTreeSet<NodeId> = moves.iter().flat_map(|m| &m.add).copied().collect();
-    given
-        .into_iter()
-        .find_map(|node| Some((node, away.get(&node)?)))
+    given.into_iter().find_map(|node| Some((node, away.get(&node)?)))
 }
 
 /// How many shards each node owns and holds by a layout.
 pub fn loads(cluster: &ClusterState, layout: &Layout) -> Vec<v1::NodeLoad> {
     let mut loads: BTreeMap<NodeId, v1::NodeLoad> = cluster
         .present()
-        .map(|node| {
-            (
-                node.id,
-                v1::NodeLoad {
-                    node: node.id,
-                    ..Default::default()
-                },
-            )
-        })
+        .map(|node| (node.id, v1::NodeLoad { node: node.id, ..Default::default() }))
         .collect();
     for shard in 0..layout.shards() {
         for (membership, voter) in layout.voters(ShardId(shard)).iter().enumerate() {
-            let load = loads.entry(*voter).or_insert_with(|| v1::NodeLoad {
-                node: *voter,
-                ..Default::default()
-            });
+            let load = loads
+                .entry(*voter)
+                .or_insert_with(|| v1::NodeLoad { node: *voter, ..Default::default() });
             load.replicas += 1;
             load.owns += u32::from(membership == 0);
         }

@@ -72,10 +72,7 @@ impl Timekeeper {
                 }
                 continue;
             }
-            if last_confirmed
-                .take_if(|at| at.elapsed() > REPORT_AFTER)
-                .is_some()
-            {
+            if last_confirmed.take_if(|at| at.elapsed() > REPORT_AFTER).is_some() {
                 tracing::warn!(
                     system_clock = %clock::system(),
                     expected = %clock::wall(),
@@ -88,11 +85,7 @@ impl Timekeeper {
 
     async fn compare(&mut self, membership: &ClusterContext) {
         let (me, cluster) = (membership.me, membership.topology.cluster());
-        let peers: Vec<NodeId> = cluster
-            .present()
-            .map(|n| n.id)
-            .filter(|id| *id != me)
-            .collect();
+        let peers: Vec<NodeId> = cluster.present().map(|n| n.id).filter(|id| *id != me).collect();
         let mut requests = Vec::new();
         for peer in &peers {
             requests.push(tokio::time::timeout(RESPOND_WITHIN, ask(membership, *peer)));
@@ -103,16 +96,13 @@ impl Timekeeper {
         let voters = membership.catalog.group().members().voters;
         let fewest = if voters.iter().eq([&me]) { 1 } else { 2 };
         let majority_of = |nodes: usize| (nodes / 2 + 1).max(fewest);
-        let quorum = Quorum {
-            start: majority_of(voters.len()),
-            change: majority_of(peers.len() + 1),
-        };
+        let quorum =
+            Quorum { start: majority_of(voters.len()), change: majority_of(peers.len() + 1) };
         let before = self.trust.offset();
         self.trust.compare(clock::read(), &samples, quorum);
         self.control.follow(&self.trust);
         let is_confirmed = self.trust.is_confirmed();
-        self.confirmed
-            .send_if_modified(|was| std::mem::replace(was, is_confirmed) != is_confirmed);
+        self.confirmed.send_if_modified(|was| std::mem::replace(was, is_confirmed) != is_confirmed);
         if self.saved.is_some() && !is_within(before, self.trust.offset(), TOLERANCE) {
             let seconds = (self.trust.offset() - before) / 1_000_000;
             tracing::warn!(
@@ -155,11 +145,7 @@ async fn ask(membership: &ClusterContext, peer: NodeId) -> Option<Sample> {
                 ..Default::default()
             };
             let status = client.status(request).await.ok()?.into_inner();
-            wire::ReadClockResponse {
-                node: status.node,
-                system: status.clock,
-                confirmed: None,
-            }
+            wire::ReadClockResponse { node: status.node, system: status.clock, confirmed: None }
         }
         Err(_) => return None,
     };

@@ -105,11 +105,7 @@ pub fn wait_for_stall(watch: &DiskWatch, seconds: u64) {
     while lasted < seconds {
         std::thread::sleep(Duration::from_secs(1));
         let before = std::mem::replace(&mut oldest, watch.oldest_write());
-        lasted = if oldest.is_some() && oldest == before {
-            lasted + 1
-        } else {
-            0
-        };
+        lasted = if oldest.is_some() && oldest == before { lasted + 1 } else { 0 };
     }
 }
 
@@ -118,10 +114,7 @@ pub async fn measure_history(membership: Arc<ClusterContext>) {
     let measured = tokio::task::spawn_blocking(move || {
         if let Some(_measuring) = membership.disk.measuring.try_lock() {
             let bytes = membership.catalog.history().disk_bytes();
-            membership
-                .disk
-                .history_bytes
-                .store(bytes, Ordering::Relaxed);
+            membership.disk.history_bytes.store(bytes, Ordering::Relaxed);
         }
     });
     drop(tokio::time::timeout(MEASURE_WITHIN, measured).await);
@@ -129,20 +122,15 @@ pub async fn measure_history(membership: Arc<ClusterContext>) {
 
 /// Whether a shard with these voters needs a node that is short of disk for its majority.
 pub fn lacks_room(voters: &[NodeId], short: &[NodeId], away: &[NodeId]) -> bool {
-    let with_room = voters
-        .iter()
-        .filter(|node| !short.contains(node) && !away.contains(node));
+    let with_room = voters.iter().filter(|node| !short.contains(node) && !away.contains(node));
     voters.iter().any(|node| short.contains(node)) && with_room.count() * 2 <= voters.len()
 }
 
 fn any_lacks_room(membership: &ClusterContext) -> bool {
     let heard = membership.topology.heard();
-    let others = heard.iter().filter(|(_, heard)| {
-        heard
-            .status
-            .as_ref()
-            .is_some_and(|status| status.disk_short)
-    });
+    let others = heard
+        .iter()
+        .filter(|(_, heard)| heard.status.as_ref().is_some_and(|status| status.disk_short));
     let short: Vec<NodeId> = others
         .map(|(node, _)| *node)
         .chain(membership.disk.is_short().then_some(membership.me))

@@ -18,12 +18,7 @@ impl Divergence {
         let differs = reported.iter().any(|hash| *hash != reported[0]);
         // A replica that did not respond may be the one that differed.
         let healed = reported.len() == replicas.len() && self.differs(shard);
-        (differs || healed)
-            && self.merge(&[Comparison {
-                shard,
-                index,
-                differs,
-            }])
+        (differs || healed) && self.merge(&[Comparison { shard, index, differs }])
     }
 
     /// Takes over the comparisons that are newer than the known ones. Returns whether there were any.

@@ -59,9 +59,7 @@ pub async fn run(membership: Arc<ClusterContext>) {
     loop {
         let now = cluster.borrow_and_update().clone();
         role.borrow_and_update();
-        let running = now
-            .changing()
-            .is_some_and(|c| change_state(c) == v1::ChangeState::Running);
+        let running = now.changing().is_some_and(|c| change_state(c) == v1::ChangeState::Running);
         let work = async {
             if membership.owns_catalog() && running {
                 carry_out(&membership, &now).await;
@@ -107,11 +105,7 @@ async fn carry_out(membership: &Arc<ClusterContext>, cluster: &ClusterState) {
     let (Some(change), Ok(layout)) = (&cluster.change, cluster.layout()) else {
         return;
     };
-    let carrying = Carrying {
-        membership,
-        id: &change.id,
-        note: Mutex::new(change.note.clone()),
-    };
+    let carrying = Carrying { membership, id: &change.id, note: Mutex::new(change.note.clone()) };
     let left = change.shards.iter().filter(|s| !change.moved.contains(s));
     let mut left: VecDeque<Moving> = left
         .filter_map(|s| u16::try_from(*s).ok())
@@ -170,9 +164,7 @@ fn waits_for(membership: &ClusterContext, waiting: &BTreeMap<u16, NodeId>) -> St
     let heard = membership.topology.heard();
     let nodes: BTreeSet<NodeId> = waiting.values().copied().collect();
     let lost = nodes.into_iter().filter(|node| {
-        heard
-            .get(node)
-            .is_some_and(|h| h.why.is_some() && h.since.elapsed() > AWAY_FOR)
+        heard.get(node).is_some_and(|h| h.why.is_some() && h.since.elapsed() > AWAY_FOR)
     });
     let texts: Vec<String> = lost
         .map(|node| {
@@ -292,9 +284,7 @@ impl Carrying<'_> {
 
 /// The unreachable nodes.
 fn away(membership: &ClusterContext) -> BTreeSet<NodeId> {
-    super::auto_rebalance::away(membership)
-        .into_keys()
-        .collect()
+    super::auto_rebalance::away(membership).into_keys().collect()
 }
 
 /// Waits until a node cannot be reached.
@@ -324,10 +314,7 @@ pub async fn groups_of(
     if node == membership.me {
         return Ok(own_groups::statuses(membership));
     }
-    let channel = membership
-        .transport
-        .channel(node)
-        .map_err(|e| e.to_string())?;
+    let channel = membership.transport.channel(node).map_err(|e| e.to_string())?;
     let request = wire::StatusRequest {
         cluster: membership.cluster.clone(),
         from: membership.me,
@@ -396,10 +383,7 @@ pub async fn take(
     let answer = if owner == membership.me {
         own_groups::take_step(membership, request).await
     } else {
-        let channel = membership
-            .transport
-            .channel(owner)
-            .map_err(|e| e.to_string())?;
+        let channel = membership.transport.channel(owner).map_err(|e| e.to_string())?;
         let mut client = NodesClient::new(channel);
         let asked = tokio::time::timeout(STEP_WITHIN + LATE, client.step(request)).await;
         asked
@@ -408,10 +392,7 @@ pub async fn take(
             .into_inner()
     };
     if answer.not_owner {
-        return Err(format!(
-            "{name}: {} no longer owns it",
-            membership.node_label(owner)
-        ));
+        return Err(format!("{name}: {} no longer owns it", membership.node_label(owner)));
     }
     match (answer.refused, answer.unknown) {
         (refused, _) if !refused.is_empty() => Err(format!("{name}: {refused}")),
@@ -435,15 +416,9 @@ fn removed(change: &stored::ClusterChange) -> Vec<NodeId> {
 /// first: that may need their votes, and a removed node's address is forgotten.
 async fn end(membership: &ClusterContext, id: &str) {
     let members = membership.catalog.group().members();
-    let leaving = membership
-        .topology
-        .cluster()
-        .changing()
-        .map_or_else(Vec::new, removed);
-    let votes: Vec<NodeId> = leaving
-        .into_iter()
-        .filter(|node| members.voters.contains(node))
-        .collect();
+    let leaving = membership.topology.cluster().changing().map_or_else(Vec::new, removed);
+    let votes: Vec<NodeId> =
+        leaving.into_iter().filter(|node| members.voters.contains(node)).collect();
     if members.changing || !votes.is_empty() {
         tracing::debug!(
             change = id,
@@ -453,25 +428,21 @@ async fn end(membership: &ClusterContext, id: &str) {
         tokio::time::sleep(AGAIN).await;
         return;
     }
-    let ended = membership
-        .catalog
-        .change_cluster("", RECORD_WITHIN, |cluster| {
-            let Some(change) = cluster.changing().filter(|c| c.id == id) else {
-                return Ok(None);
-            };
-            let removed = removed(change).into_iter();
-            let removed = removed.map(|node| stored::NodeStateChange {
-                node,
-                state: v1::NodeState::Removed as u32,
-            });
-            Ok(Some(Change::ChangeProgress(stored::ChangeProgress {
-                id: id.to_owned(),
-                progress: Some(Progress::State(v1::ChangeState::Done as u32)),
-                note: String::new(),
-                nodes: removed.collect(),
-                ..Default::default()
-            })))
-        });
+    let ended = membership.catalog.change_cluster("", RECORD_WITHIN, |cluster| {
+        let Some(change) = cluster.changing().filter(|c| c.id == id) else {
+            return Ok(None);
+        };
+        let removed = removed(change).into_iter();
+        let removed = removed
+            .map(|node| stored::NodeStateChange { node, state: v1::NodeState::Removed as u32 });
+        Ok(Some(Change::ChangeProgress(stored::ChangeProgress {
+            id: id.to_owned(),
+            progress: Some(Progress::State(v1::ChangeState::Done as u32)),
+            note: String::new(),
+            nodes: removed.collect(),
+            ..Default::default()
+        })))
+    });
     match ended.await {
         Ok(_) => tracing::info!(change = id, "the change has ended"),
         Err(error) => {

@@ -94,10 +94,7 @@ pub async fn transfer(
     }
     // Sending continues while the target is too far behind to take over.
     while *shard.open().borrow() && !group.is_near(to) {
-        if timeout_at(until - SETTLE_WITHIN, sleep(POLL))
-            .await
-            .is_err()
-        {
+        if timeout_at(until - SETTLE_WITHIN, sleep(POLL)).await.is_err() {
             let why = format!(
                 "{} is too many entries behind, or is not responding",
                 membership.node_label(to)

@@ -62,10 +62,7 @@ pub async fn join(
         };
         answers.push(format!("{address}: {why}"));
     }
-    Ok(Err(NotJoined {
-        why: answers.join("; "),
-        awaits_cluster,
-    }))
+    Ok(Err(NotJoined { why: answers.join("; "), awaits_cluster }))
 }
 
 /// Announces this node's addresses to the reachable nodes, until one accepts them.
@@ -99,10 +96,7 @@ pub async fn announce(
         }
         if !reported {
             reported = true;
-            tracing::warn!(
-                last,
-                "no node has recorded this node's address yet; retrying"
-            );
+            tracing::warn!(last, "no node has recorded this node's address yet; retrying");
         }
         tokio::time::sleep(PAUSE).await;
     }

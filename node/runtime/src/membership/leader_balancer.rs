@@ -95,18 +95,10 @@ fn misplaced(
     let layout = cluster.layout().ok()?;
     let moving: Vec<u32> = cluster
         .changing()
-        .map(|c| {
-            c.shards
-                .iter()
-                .filter(|s| !c.moved.contains(s))
-                .copied()
-                .collect()
-        })
+        .map(|c| c.shards.iter().filter(|s| !c.moved.contains(s)).copied().collect())
         .unwrap_or_default();
     membership.shards.all().into_iter().find_map(|shard| {
-        let heir = layout
-            .owner(ShardId(shard.number))
-            .filter(|heir| *heir != membership.me)?;
+        let heir = layout.owner(ShardId(shard.number)).filter(|heir| *heir != membership.me)?;
         let owns = matches!(&*shard.group.role().borrow(), Role::Owner { .. });
         if !owns || moving.contains(&shard.number.into()) || left_alone.contains_key(&shard.number)
         {
@@ -142,12 +134,8 @@ pub fn can_own(membership: &ClusterContext, node: NodeId, shard: u16, catalog: u
     };
     let id = own_groups::group_of(shard).0;
     let there = |role: &str| role == "follower" || role == "owner";
-    groups
-        .iter()
-        .any(|g| g.group == GroupId::CATALOG.0 && g.catalog >= catalog)
-        && groups
-            .iter()
-            .any(|g| g.group == id && g.history_whole && there(&g.role))
+    groups.iter().any(|g| g.group == GroupId::CATALOG.0 && g.catalog >= catalog)
+        && groups.iter().any(|g| g.group == id && g.history_whole && there(&g.role))
 }
 
 /// Hands over every group that another node can take, the catalog last, and returns how many of them this node still owns.
@@ -157,11 +145,7 @@ pub async fn leave(membership: &Arc<ClusterContext>, within: Duration) -> usize 
     let shards = membership.shards.all();
     let mut leaving = tokio::task::JoinSet::new();
     // Each transfer is an election, so only a few run at once, unless requests are failing or slow in the meantime.
-    let at_once = if membership.fitness().is_impaired() {
-        shards.len()
-    } else {
-        4
-    };
+    let at_once = if membership.fitness().is_impaired() { shards.len() } else { 4 };
     let turns = Arc::new(tokio::sync::Semaphore::new(at_once));
     for shard in &shards {
         // A shard that has to stay here keeps sending.

@@ -52,18 +52,12 @@ pub fn group_status(group: &Group, catalog: u64, history_whole: bool) -> wire::G
 /// This node's status, as reported to its peers.
 pub fn status(membership: &ClusterContext) -> wire::StatusResponse {
     let peer_tls = membership.transport.figures().tls;
-    let tls = membership
-        .listeners
-        .tls_figures(peer_tls)
-        .unwrap_or_default();
+    let tls = membership.listeners.tls_figures(peer_tls).unwrap_or_default();
     let mut warnings = membership.search.warnings();
     warnings.extend(tls.refused);
     warnings.extend(super::clocks::warning(membership));
-    let failed = membership
-        .shards
-        .all()
-        .iter()
-        .find_map(|shard| shard.group.figures().checkpoint_failed);
+    let failed =
+        membership.shards.all().iter().find_map(|shard| shard.group.figures().checkpoint_failed);
     warnings.extend(failed.map(|why| format!("checkpoints are failing: {why}")));
     for (name, workspace) in &membership.catalog.newest().workspaces {
         warnings.extend(workspace.unreadable().iter().map(|journey| {
@@ -72,9 +66,7 @@ pub fn status(membership: &ClusterContext) -> wire::StatusResponse {
         }));
     }
     let shards = membership.shards.all();
-    let stuck = shards
-        .iter()
-        .map(|shard| shard.context.merges.stuck(MERGE_STUCK));
+    let stuck = shards.iter().map(|shard| shard.context.merges.stuck(MERGE_STUCK));
     if let stuck @ 1.. = stuck.sum::<usize>() {
         warnings.push(format!(
             "{stuck} of its customers have waited more than {} s for a merge, and accept no signals until it \
@@ -122,13 +114,8 @@ pub fn status(membership: &ClusterContext) -> wire::StatusResponse {
 
 fn count_replicas(membership: &ClusterContext, trust: LogTrust) -> u32 {
     let shards = membership.shards.all();
-    let groups = shards
-        .iter()
-        .map(|shard| &shard.group)
-        .chain([membership.catalog.group()]);
-    groups
-        .map(|group| u32::from(group.log_trust() == trust))
-        .sum()
+    let groups = shards.iter().map(|shard| &shard.group).chain([membership.catalog.group()]);
+    groups.map(|group| u32::from(group.log_trust() == trust)).sum()
 }
 
 fn microseconds(seconds: u64) -> i64 {
@@ -142,32 +129,23 @@ fn actor_failures(membership: &ClusterContext) -> Vec<v1::ActorFailure> {
     let recent = all.filter_map(|(actor, count)| {
         let (panics, latest) = count.get();
         let at = latest.filter(|at| at.0 > since)?.0;
-        Some(v1::ActorFailure {
-            actor: actor.to_owned(),
-            at,
-            panics,
-        })
+        Some(v1::ActorFailure { actor: actor.to_owned(), at, panics })
     });
     recent.collect()
 }
 
 fn replica_failures(membership: &ClusterContext) -> Vec<v1::ReplicaFailure> {
     let failures = membership.replica_failures.lock();
-    let failures = failures.iter().map(|(shard, error)| v1::ReplicaFailure {
-        shard: (*shard).into(),
-        error: error.clone(),
-    });
+    let failures = failures
+        .iter()
+        .map(|(shard, error)| v1::ReplicaFailure { shard: (*shard).into(), error: error.clone() });
     failures.collect()
 }
 
 /// The status of every group on this node.
 pub fn statuses(membership: &ClusterContext) -> Vec<wire::GroupStatus> {
     let catalog = membership.catalog.group();
-    let mut all = vec![group_status(
-        catalog,
-        membership.catalog.newest().position,
-        true,
-    )];
+    let mut all = vec![group_status(catalog, membership.catalog.newest().position, true)];
     for shard in membership.shards.all() {
         let at = *shard.machine.catalog.borrow();
         let whole = sojourn_cluster::Machine::history_is_whole(&*shard.machine);
@@ -183,14 +161,8 @@ pub async fn hash_at(
     index: u64,
     until: Instant,
 ) -> wire::HashAtResponse {
-    let why = |why: String| wire::HashAtResponse {
-        hash: String::new(),
-        why,
-    };
-    let Some(shard) = u16::try_from(shard)
-        .ok()
-        .and_then(|n| membership.shards.local(n))
-    else {
+    let why = |why: String| wire::HashAtResponse { hash: String::new(), why };
+    let Some(shard) = u16::try_from(shard).ok().and_then(|n| membership.shards.local(n)) else {
         return why(format!("node {} has no replica of it", membership.me));
     };
     // The hash is ready once the entry is applied, unless a snapshot covered it, in which case there is none.
@@ -204,10 +176,9 @@ pub async fn hash_at(
     }
     let made = shard.machine.hashes.borrow();
     match made.iter().find(|(at, _)| *at == index) {
-        Some((_, hash)) => wire::HashAtResponse {
-            hash: format!("{hash:032x}"),
-            why: String::new(),
-        },
+        Some((_, hash)) => {
+            wire::HashAtResponse { hash: format!("{hash:032x}"), why: String::new() }
+        }
         None => why("it did not apply that entry itself: a snapshot covers it".to_owned()),
     }
 }
@@ -218,18 +189,12 @@ pub async fn propose_verify(
     shard: u32,
 ) -> wire::ProposeVerifyResponse {
     let mut answer = wire::ProposeVerifyResponse::default();
-    let Some(shard) = u16::try_from(shard)
-        .ok()
-        .and_then(|n| membership.shards.local(n))
-    else {
+    let Some(shard) = u16::try_from(shard).ok().and_then(|n| membership.shards.local(n)) else {
         answer.not_owner = true;
         return answer;
     };
     let until = Instant::now() + crate::limits::DEADLINE;
-    let proposed = shard
-        .group
-        .propose(EntryKind::Verify, bytes::Bytes::new(), until)
-        .await;
+    let proposed = shard.group.propose(EntryKind::Verify, bytes::Bytes::new(), until).await;
     match proposed {
         Ok(proposed) => answer.index = proposed.at.index,
         Err(ProposeError::NotOwner { .. }) => answer.not_owner = true,
@@ -255,16 +220,10 @@ pub async fn take_step(
     request: wire::StepRequest,
 ) -> wire::StepResponse {
     use wire::step_request::Step;
-    let refused = |why: String| wire::StepResponse {
-        refused: why,
-        ..Default::default()
-    };
+    let refused = |why: String| wire::StepResponse { refused: why, ..Default::default() };
     let shard = u16::try_from(request.shard).ok();
     let Some(shard) = shard.and_then(|n| membership.shards.local(n)) else {
-        return wire::StepResponse {
-            not_owner: true,
-            ..Default::default()
-        };
+        return wire::StepResponse { not_owner: true, ..Default::default() };
     };
     if !is_of_its_change(&membership.topology.cluster(), &request) {
         return refused(format!(
@@ -280,9 +239,7 @@ pub async fn take_step(
         Step::AddLearner(node) => group.add_learner(node, until).await,
         Step::AwaitCaughtUp(node) => group.caught_up(node, until).await,
         Step::ChangeVoters(set) => {
-            group
-                .change_voters(set.voters.into_iter().collect(), until)
-                .await
+            group.change_voters(set.voters.into_iter().collect(), until).await
         }
         Step::RemoveLearner(node) => group.remove_learner(node, until).await,
         Step::Transfer(node) => {
@@ -325,8 +282,5 @@ pub fn group_of(shard: u16) -> GroupId {
 }
 
 pub fn shown(node: Option<NodeId>) -> String {
-    node.map_or_else(
-        || "an unknown node".to_owned(),
-        |node| format!("node {node}"),
-    )
+    node.map_or_else(|| "an unknown node".to_owned(), |node| format!("node {node}"))
 }

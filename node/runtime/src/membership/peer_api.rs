@@ -39,17 +39,9 @@ impl PeerApi {
     fn group(
         &self,
         shard: u32,
-    ) -> Result<
-        (
-            Arc<ClusterContext>,
-            Option<Arc<sojourn_engine::owner::Shard>>,
-        ),
-        Status,
-    > {
+    ) -> Result<(Arc<ClusterContext>, Option<Arc<sojourn_engine::owner::Shard>>), Status> {
         let membership = self.membership.clone();
-        let shard = u16::try_from(shard)
-            .ok()
-            .and_then(|n| membership.shards.local(n));
+        let shard = u16::try_from(shard).ok().and_then(|n| membership.shards.local(n));
         Ok((membership, shard))
     }
 }
@@ -112,32 +104,30 @@ impl PeerApi {
         }
         let (token, peer) = (request.token.clone(), request.peer.clone());
         let folder_level = membership.folder_level.clone();
-        let changed = membership
-            .catalog
-            .change_cluster("", JOIN_WITHIN, move |cluster| {
-                let required = cluster.level.max(folder_level.required());
-                level::admit(level::supported_by(request.level), required)?;
-                if cluster.nodes.values().any(|n| n.token == request.token) {
-                    return Ok(None);
-                }
-                if cluster.present().count() >= crate::limits::NODES {
-                    return Err(format!(
-                        "the cluster has reached the limit of {} nodes; remove one first",
-                        crate::limits::NODES
-                    ));
-                }
-                Ok(Some(Change::AddNode(stored::CatalogNode {
-                    id: cluster.last_node + 1,
-                    name: request.name,
-                    peer: request.peer,
-                    grpc: request.grpc,
-                    http: request.http,
-                    zone: request.zone,
-                    state: v1::NodeState::Joining as u32,
-                    joined_at: 0,
-                    token: request.token,
-                })))
-            });
+        let changed = membership.catalog.change_cluster("", JOIN_WITHIN, move |cluster| {
+            let required = cluster.level.max(folder_level.required());
+            level::admit(level::supported_by(request.level), required)?;
+            if cluster.nodes.values().any(|n| n.token == request.token) {
+                return Ok(None);
+            }
+            if cluster.present().count() >= crate::limits::NODES {
+                return Err(format!(
+                    "the cluster has reached the limit of {} nodes; remove one first",
+                    crate::limits::NODES
+                ));
+            }
+            Ok(Some(Change::AddNode(stored::CatalogNode {
+                id: cluster.last_node + 1,
+                name: request.name,
+                peer: request.peer,
+                grpc: request.grpc,
+                http: request.http,
+                zone: request.zone,
+                state: v1::NodeState::Joining as u32,
+                joined_at: 0,
+                token: request.token,
+            })))
+        });
         let cluster = changed.await.map_err(errors::not_changed)?;
         let node = cluster.nodes.values().find(|n| n.token == token);
         let node = node.ok_or_else(|| Status::unavailable("the node was not added; try again"))?;
@@ -149,10 +139,7 @@ impl PeerApi {
         let added = membership.catalog.group().add_learner(node.id, until).await;
         let at = added.map_err(|e| Status::unavailable(e.to_string()))?;
         tracing::info!(node = node.id, peer = node.peer, "a node is joining");
-        let members = cluster.present().map(|n| wire::Member {
-            node: n.id,
-            peer: n.peer.clone(),
-        });
+        let members = cluster.present().map(|n| wire::Member { node: n.id, peer: n.peer.clone() });
         Ok(Response::new(wire::JoinResponse {
             cluster: membership.cluster.clone(),
             node: node.id,
@@ -169,20 +156,12 @@ impl PeerApi {
         let membership = self.membership.clone();
         let mut request = request.into_inner();
         if request.cluster != membership.cluster {
-            return Err(Status::invalid_argument(
-                "this node belongs to another cluster",
-            ));
+            return Err(Status::invalid_argument("this node belongs to another cluster"));
         }
         if request.hops == 0
-            && !membership
-                .search
-                .introductions
-                .admission
-                .admits(request.node, request.start)
+            && !membership.search.introductions.admission.admits(request.node, request.start)
         {
-            return Err(Status::unavailable(
-                "this process has not been introduced yet",
-            ));
+            return Err(Status::unavailable("this process has not been introduced yet"));
         }
         if !membership.owns_catalog() {
             let mut owner = owner_of_catalog(&membership, request.hops)?;
@@ -191,9 +170,7 @@ impl PeerApi {
         }
         let changed = membership
             .catalog
-            .change_cluster("", JOIN_WITHIN, |cluster| {
-                join::announced(cluster, &request)
-            });
+            .change_cluster("", JOIN_WITHIN, |cluster| join::announced(cluster, &request));
         changed.await.map_err(errors::not_changed)?;
         Ok(Response::new(wire::AnnounceResponse {}))
     }
@@ -205,9 +182,7 @@ impl PeerApi {
         let membership = self.membership.clone();
         let request = request.into_inner();
         if request.cluster != membership.cluster {
-            return Err(Status::invalid_argument(
-                "this node belongs to another cluster",
-            ));
+            return Err(Status::invalid_argument("this node belongs to another cluster"));
         }
         let cluster = membership.topology.cluster();
         let asks = cluster.nodes.get(&request.from);
@@ -222,10 +197,7 @@ impl PeerApi {
         // Respond even if nothing has changed, to show that this node is alive.
         drop(tokio::time::timeout_at(until, news).await);
         let version = *version.borrow();
-        Ok(Response::new(wire::StatusResponse {
-            version,
-            ..own_groups::status(&membership)
-        }))
+        Ok(Response::new(wire::StatusResponse { version, ..own_groups::status(&membership) }))
     }
 
     async fn read_clock(
@@ -233,9 +205,7 @@ impl PeerApi {
         request: Request<wire::ReadClockRequest>,
     ) -> Answered<wire::ReadClockResponse> {
         if request.get_ref().cluster != self.membership.cluster {
-            return Err(Status::invalid_argument(
-                "this node belongs to another cluster",
-            ));
+            return Err(Status::invalid_argument("this node belongs to another cluster"));
         }
         Ok(Response::new(super::clocks::report(&self.membership)))
     }
@@ -289,10 +259,7 @@ impl PeerApi {
         };
         let (Some(shard), Some(at)) = (shard, confirmed) else {
             let not_owner = true;
-            return Ok(Response::new(wire::MembersResponse {
-                not_owner,
-                ..Default::default()
-            }));
+            return Ok(Response::new(wire::MembersResponse { not_owner, ..Default::default() }));
         };
         let members = shard.group.members();
         let settled = members.at.is_none_or(|changed| changed.index <= at.index);
@@ -317,22 +284,14 @@ impl PeerApi {
         };
         let (Some(shard), Some(_)) = (shard, confirmed) else {
             let not_owner = true;
-            return Ok(Response::new(wire::CountersResponse {
-                not_owner,
-                ..Default::default()
-            }));
+            return Ok(Response::new(wire::CountersResponse { not_owner, ..Default::default() }));
         };
         let state = shard.context.state.lock();
-        let counters = state
-            .counters
-            .of_journey(&request.workspace, &request.journey);
+        let counters = state.counters.of_journey(&request.workspace, &request.journey);
         Ok(Response::new(wire::CountersResponse {
-            counters: stored::ShardMeta {
-                counters: tally_to(&counters),
-                ..Default::default()
-            }
-            .encode_to_vec()
-            .into(),
+            counters: stored::ShardMeta { counters: tally_to(&counters), ..Default::default() }
+                .encode_to_vec()
+                .into(),
             applied: state.applied,
             not_owner: false,
         }))
@@ -393,9 +352,7 @@ impl PeerApi {
             granted: matches!(result, Ok(true)),
             error: result.err().map(|e| e.to_string()).unwrap_or_default(),
         });
-        Ok(Response::new(wire::ReserveEntriesResponse {
-            results: results.collect(),
-        }))
+        Ok(Response::new(wire::ReserveEntriesResponse { results: results.collect() }))
     }
 
     async fn exchange_usage(
@@ -419,9 +376,7 @@ impl PeerApi {
         request: Request<v1::ListRecentSignalsRequest>,
     ) -> Answered<v1::ListRecentSignalsResponse> {
         let signal_types = &self.membership.shards.signal_types;
-        Ok(Response::new(
-            signal_types.recent(self.membership.me, request.get_ref()),
-        ))
+        Ok(Response::new(signal_types.recent(self.membership.me, request.get_ref())))
     }
 
     async fn propose_verify(

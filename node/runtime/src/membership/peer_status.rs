@@ -37,11 +37,8 @@ pub async fn hear(
     let mut polls = JoinSet::new();
     loop {
         let now = cluster.borrow_and_update().clone();
-        let present: HashMap<NodeId, String> = now
-            .present()
-            .filter(|n| n.id != topology.me)
-            .map(|n| (n.id, n.peer.clone()))
-            .collect();
+        let present: HashMap<NodeId, String> =
+            now.present().filter(|n| n.id != topology.me).map(|n| (n.id, n.peer.clone())).collect();
         asking.retain(|node, stop| {
             let stays = present.contains_key(node);
             if !stays {

@@ -252,13 +252,8 @@ impl ReplicaManager {
         if !there || wanted {
             return Ok(());
         }
-        self.belongs_no_more(number)
-            .await
-            .map_err(Mismatch::StillNeeded)?;
-        tracing::info!(
-            shard = number,
-            "this node is no longer a member; removing its replica"
-        );
+        self.belongs_no_more(number).await.map_err(Mismatch::StillNeeded)?;
+        tracing::info!(shard = number, "this node is no longer a member; removing its replica");
         self.leaving.lock().insert(number);
         // Hide the replica from the API, then stop it, then delete its data.
         let shard = self.shards.take(number);
@@ -283,15 +278,9 @@ impl ReplicaManager {
         }
         let last = self.reopened.lock().get(&number).copied();
         if last.is_some_and(|last| last.elapsed() < REOPEN_AFTER) {
-            return Err(NodeError::Other(format!(
-                "it closed itself again: {reason}"
-            )));
+            return Err(NodeError::Other(format!("it closed itself again: {reason}")));
         }
-        tracing::warn!(
-            shard = number,
-            reason,
-            "a replica closed itself; reopening it"
-        );
+        tracing::warn!(shard = number, reason, "a replica closed itself; reopening it");
         self.reopened.lock().insert(number, Instant::now());
         if let Some(running) = self.running.lock().remove(&number) {
             running.cancel();
@@ -328,14 +317,12 @@ impl ReplicaManager {
             }
             Owner::Unknown => {
                 return Err(
-                    "it has no known owner to confirm that the replica is not needed".into(),
+                    "it has no known owner to confirm that the replica is not needed".into()
                 );
             }
         };
         let channel = self.transport.channel(owner).map_err(|e| e.to_string())?;
-        let request = wire::MembersRequest {
-            shard: number.into(),
-        };
+        let request = wire::MembersRequest { shard: number.into() };
         let mut client = NodesClient::new(channel);
         let asked = tokio::time::timeout(ASK_WITHIN, client.members(request)).await;
         let members = asked
@@ -349,9 +336,7 @@ impl ReplicaManager {
             return Err("its members are being changed".into());
         }
         if members.voters.contains(&self.me) || members.learners.contains(&self.me) {
-            return Err(
-                "this node is still a member of its group, but is not in its layout".into(),
-            );
+            return Err("this node is still a member of its group, but is not in its layout".into());
         }
         Ok(())
     }
@@ -370,12 +355,8 @@ impl ReplicaManager {
 
     /// Opens this node's replica of one shard: its checkpoint is read and its log replayed.
     async fn open(&self, number: u16, layout: &Layout) -> Result<Arc<Shard>, NodeError> {
-        let machine = Arc::new(ShardMachine::new(
-            number,
-            self.history.clone(),
-            self.keep,
-            ShardEnv::real(),
-        ));
+        let machine =
+            Arc::new(ShardMachine::new(number, self.history.clone(), self.keep, ShardEnv::real()));
         let id = GroupId::of_shard(ShardId(number));
         let voters = layout.voters(ShardId(number)).to_vec();
         // Only the first layout creates groups. Later, this node is added to existing ones.

@@ -17,11 +17,7 @@ pub struct Shards {
 impl Shards {
     /// Creates an empty set for a cluster of `count` shards.
     pub fn new(count: u16, signal_types: Arc<SignalTypes>) -> Shards {
-        Shards {
-            slots: RwLock::new(vec![None; usize::from(count)]),
-            count,
-            signal_types,
-        }
+        Shards { slots: RwLock::new(vec![None; usize::from(count)]), count, signal_types }
     }
 
     /// How many shards the cluster has.
@@ -36,11 +32,7 @@ impl Shards {
 
     /// This node's replica of a shard, if it has one.
     pub fn local(&self, number: u16) -> Option<Arc<Shard>> {
-        self.slots
-            .read()
-            .get(usize::from(number))
-            .cloned()
-            .flatten()
+        self.slots.read().get(usize::from(number)).cloned().flatten()
     }
 
     /// All replicas of this node, by number.

@@ -68,9 +68,7 @@ pub fn topology(membership: &ClusterContext) -> v1::Topology {
         shards: membership.shards.count().into(),
         node: membership.me,
         nodes: askable.map(node_to).collect(),
-        owners: (0..membership.shards.count())
-            .map(|n| owner_of(membership, n))
-            .collect(),
+        owners: (0..membership.shards.count()).map(|n| owner_of(membership, n)).collect(),
         layout: cluster.layout.as_ref().map_or(0, |l| l.version),
         tls: membership.listeners.requires_tls(),
     }
@@ -82,9 +80,8 @@ pub fn of(membership: &ClusterContext) -> v1::ClusterStatus {
     let heard = membership.topology.heard();
     let mine = own_groups::status(membership);
     let layout = cluster.layout().ok();
-    let owners: Vec<NodeId> = (0..membership.shards.count())
-        .map(|n| living_owner(membership, n))
-        .collect();
+    let owners: Vec<NodeId> =
+        (0..membership.shards.count()).map(|n| living_owner(membership, n)).collect();
     let at = clock::wall().0;
     let probes = membership.host.fitness_reports();
     let nodes = cluster.present().map(|node| {
@@ -114,24 +111,16 @@ pub fn of(membership: &ClusterContext) -> v1::ClusterStatus {
             certificate_until: reported.map_or(0, |s| s.certificate_until),
             ca_certificate_until: reported.map_or(0, |s| s.ca_certificate_until),
             warnings: reported.map(|s| s.warnings.clone()).unwrap_or_default(),
-            history_damage: reported
-                .map(|s| s.history_damage.clone())
-                .unwrap_or_default(),
+            history_damage: reported.map(|s| s.history_damage.clone()).unwrap_or_default(),
             job_failures: reported.map(|s| s.job_failures.clone()).unwrap_or_default(),
-            actor_failures: reported
-                .map(|s| s.actor_failures.clone())
-                .unwrap_or_default(),
-            replica_failures: reported
-                .map(|s| s.replica_failures.clone())
-                .unwrap_or_default(),
+            actor_failures: reported.map(|s| s.actor_failures.clone()).unwrap_or_default(),
+            replica_failures: reported.map(|s| s.replica_failures.clone()).unwrap_or_default(),
             replicas_rebuilding: reported.map_or(0, |s| s.replicas_rebuilding),
             replicas_rebuilt: reported.map_or(0, |s| s.replicas_rebuilt),
             relay: reported.and_then(|s| s.relay.clone()),
             info: Some(node_to(node)),
             reachable: node.id == membership.me || heard.is_some_and(|h| h.why.is_none()),
-            why: lost
-                .as_ref()
-                .map_or_else(String::new, |(why, _)| why.clone()),
+            why: lost.as_ref().map_or_else(String::new, |(why, _)| why.clone()),
             owns: owners.iter().filter(|o| **o == node.id).count() as u32,
             replicas: held as u32,
             clock_offset_us: heard.and_then(|h| h.clock_offset).unwrap_or(0),
@@ -177,9 +166,7 @@ pub fn of(membership: &ClusterContext) -> v1::ClusterStatus {
             shard: number.into(),
             owner,
             term: best.map_or(0, |g| g.term),
-            layout: layout
-                .as_ref()
-                .map_or_else(Vec::new, |l| l.voters(ShardId(number)).to_vec()),
+            layout: layout.as_ref().map_or_else(Vec::new, |l| l.voters(ShardId(number)).to_vec()),
             voters: best.map_or_else(Vec::new, |g| g.voters.clone()),
             learners: best.map_or_else(Vec::new, |g| g.learners.clone()),
             replicas: replicas.collect(),
@@ -200,13 +187,7 @@ pub fn of(membership: &ClusterContext) -> v1::ClusterStatus {
             GroupId::CATALOG,
             Some(membership.catalog.group()),
         ),
-        catalog_voters: membership
-            .catalog
-            .group()
-            .members()
-            .voters
-            .into_iter()
-            .collect(),
+        catalog_voters: membership.catalog.group().members().voters.into_iter().collect(),
         catalog_position: membership.catalog.newest().position,
         layout: cluster.layout.as_ref().map_or(0, |l| l.version),
         nodes: nodes.collect(),
@@ -244,10 +225,7 @@ fn living(
 
 /// Whether the members that the owner reports differ from the layout.
 pub fn differs(shard: &v1::ShardStatus) -> bool {
-    let is_known = shard
-        .replicas
-        .iter()
-        .any(|replica| replica.node == shard.owner);
+    let is_known = shard.replicas.iter().any(|replica| replica.node == shard.owner);
     is_known
         && (BTreeSet::from_iter(&shard.voters) != BTreeSet::from_iter(&shard.layout)
             || !shard.learners.is_empty())

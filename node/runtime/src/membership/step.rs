@@ -51,9 +51,7 @@ impl Around {
         let able =
             |node: &NodeId| leader_balancer::can_own(membership, *node, shard, truth.catalog);
         Around {
-            away: super::auto_rebalance::away(membership)
-                .into_keys()
-                .collect(),
+            away: super::auto_rebalance::away(membership).into_keys().collect(),
             able: truth.voters.iter().filter(|n| able(n)).copied().collect(),
         }
     }
@@ -88,9 +86,7 @@ pub fn next_step(
         return left.map_or(Next::Moved, |node| Next::Take(Step::RemoveLearner(*node)));
     }
     // A learner must catch up before it becomes a voter.
-    let mut behind = wanted
-        .iter()
-        .filter(|n| !truth.voters.contains(n) && !caught_up.contains(n));
+    let mut behind = wanted.iter().filter(|n| !truth.voters.contains(n) && !caught_up.contains(n));
     if let Some(node) = behind.clone().find(|n| !is_away(n)) {
         return Next::Take(Step::AwaitCaughtUp(*node));
     }
@@ -128,9 +124,7 @@ pub fn next_step(
             node: lost.first().copied(),
         });
     }
-    Next::Take(Step::ChangeVoters(wire::StepVoters {
-        voters: voters.into_iter().collect(),
-    }))
+    Next::Take(Step::ChangeVoters(wire::StepVoters { voters: voters.into_iter().collect() }))
 }
 
 pub fn describe(step: &Step) -> String {

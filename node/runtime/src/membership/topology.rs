@@ -102,17 +102,12 @@ impl Topology {
     /// The voters of a shard that cannot be reached, by the layout.
     pub fn away_of(&self, shard: u16) -> Vec<NodeId> {
         let cluster = self.cluster();
-        let voters = cluster
-            .layout
-            .as_ref()
-            .and_then(|layout| layout.shards.get(usize::from(shard)));
+        let voters =
+            cluster.layout.as_ref().and_then(|layout| layout.shards.get(usize::from(shard)));
         let heard = self.heard.lock();
-        let voters = voters
-            .into_iter()
-            .flat_map(|shard| shard.voters.iter().copied());
-        let mut away: Vec<NodeId> = voters
-            .filter(|node| heard.get(node).is_some_and(|h| h.why.is_some()))
-            .collect();
+        let voters = voters.into_iter().flat_map(|shard| shard.voters.iter().copied());
+        let mut away: Vec<NodeId> =
+            voters.filter(|node| heard.get(node).is_some_and(|h| h.why.is_some())).collect();
         away.sort_unstable();
         away
     }
@@ -143,9 +138,7 @@ impl Topology {
             let role = shard.group.role().borrow().clone();
             match role {
                 Role::Owner { .. } => return Owner::Here(shard),
-                Role::Follower {
-                    leader: Some(leader),
-                } if leader != self.me => {
+                Role::Follower { leader: Some(leader) } if leader != self.me => {
                     return Owner::There(self.later_owner(&shard.group).unwrap_or(leader));
                 }
                 Role::Leading | Role::Follower { .. } | Role::Closed { .. } => {}
@@ -172,9 +165,7 @@ impl Topology {
         claims
             .filter_map(|(node, heard)| {
                 let groups = &heard.status.as_ref()?.groups;
-                let claim = groups
-                    .iter()
-                    .find(|g| g.group == group.0 && g.role == "owner")?;
+                let claim = groups.iter().find(|g| g.group == group.0 && g.role == "owner")?;
                 Some((claim.term, *node))
             })
             .max()
@@ -259,11 +250,7 @@ impl Topology {
 fn differs(old: &wire::StatusResponse, new: &wire::StatusResponse) -> bool {
     let same = |(old, new): (&wire::GroupStatus, &wire::GroupStatus)| {
         let (applied, last) = (new.applied, new.last);
-        let then = wire::GroupStatus {
-            applied,
-            last,
-            ..old.clone()
-        };
+        let then = wire::GroupStatus { applied, last, ..old.clone() };
         then == *new
     };
     old.node != new.node

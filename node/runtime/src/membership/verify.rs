@@ -45,17 +45,12 @@ async fn begin(membership: &ClusterContext, shard: u16) -> Result<(u64, BTreeSet
     let answer = if owner == membership.me {
         own_groups::propose_verify(membership, shard.into()).await
     } else {
-        let request = wire::ProposeVerifyRequest {
-            shard: shard.into(),
-        };
+        let request = wire::ProposeVerifyRequest { shard: shard.into() };
         let answer = client(membership, owner)?.propose_verify(request).await;
         answer.map_err(|e| e.message().to_owned())?.into_inner()
     };
     if answer.not_owner {
-        return Err(format!(
-            "{} no longer owns it",
-            membership.node_label(owner)
-        ));
+        return Err(format!("{} no longer owns it", membership.node_label(owner)));
     }
     if !answer.why.is_empty() {
         return Err(answer.why);
@@ -63,16 +58,9 @@ async fn begin(membership: &ClusterContext, shard: u16) -> Result<(u64, BTreeSet
     let id = own_groups::group_of(shard).0;
     let groups = executor::groups_of(membership, owner).await?;
     let group = groups.into_iter().find(|g| g.group == id);
-    let group = group.ok_or_else(|| {
-        format!(
-            "{} no longer has a replica of it",
-            membership.node_label(owner)
-        )
-    })?;
-    Ok((
-        answer.index,
-        group.voters.into_iter().chain(group.learners).collect(),
-    ))
+    let group = group
+        .ok_or_else(|| format!("{} no longer has a replica of it", membership.node_label(owner)))?;
+    Ok((answer.index, group.voters.into_iter().chain(group.learners).collect()))
 }
 
 async fn one(membership: &Arc<ClusterContext>, shard: u16, until: Instant) -> v1::ShardVerdict {
@@ -89,27 +77,18 @@ async fn one(membership: &Arc<ClusterContext>, shard: u16, until: Instant) -> v1
             return v1::ShardVerdict {
                 shard: shard.into(),
                 at: None,
-                replicas: vec![v1::ReplicaHash {
-                    node: 0,
-                    hash: String::new(),
-                    why,
-                }],
+                replicas: vec![v1::ReplicaHash { node: 0, hash: String::new(), why }],
                 equal: false,
             };
         }
     };
-    let asking = members
-        .into_iter()
-        .map(|node| hash_of(membership, node, shard, index, until));
+    let asking = members.into_iter().map(|node| hash_of(membership, node, shard, index, until));
     let replicas: Vec<v1::ReplicaHash> = futures::future::join_all(asking).await;
     record(membership, shard, index, &replicas);
     let first = replicas.first().map(|r| r.hash.clone()).unwrap_or_default();
     v1::ShardVerdict {
         shard: shard.into(),
-        at: Some(v1::Position {
-            shard: shard.into(),
-            index,
-        }),
+        at: Some(v1::Position { shard: shard.into(), index }),
         equal: !first.is_empty() && replicas.iter().all(|r| r.hash == first),
         replicas,
     }

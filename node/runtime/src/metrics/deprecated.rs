@@ -83,15 +83,10 @@ pub fn derive(current: &Scrape) -> Scrape {
         for &(what, name) in quantities {
             for metric in current.0.get(name).iter().flat_map(|f| f.get_metric()) {
                 let mut labels = vec![("what", what)];
-                labels.extend(
-                    metric
-                        .get_label()
-                        .iter()
-                        .map(|label| match label.get_name() {
-                            "webhook" => ("endpoint", label.get_value()),
-                            name => (name, label.get_value()),
-                        }),
-                );
+                labels.extend(metric.get_label().iter().map(|label| match label.get_name() {
+                    "webhook" => ("endpoint", label.get_value()),
+                    name => (name, label.get_value()),
+                }));
                 let value = if name.ends_with("_total") {
                     metric.get_counter().get_value()
                 } else {
@@ -107,10 +102,7 @@ pub fn derive(current: &Scrape) -> Scrape {
 /// Adds the two quantities that a histogram has replaced.
 pub fn add_log_syncs(old: &mut Scrape, stats: &HostStats) {
     let log = &stats.log;
-    for (what, value) in [
-        ("log_syncs", log.syncs),
-        ("log_sync_microseconds", log.sync_us),
-    ] {
+    for (what, value) in [("log_syncs", log.syncs), ("log_sync_microseconds", log.sync_us)] {
         old.add(&[("what", what)], &[("sojourn_node", HELP, value)]);
     }
 }
@@ -124,10 +116,7 @@ mod tests {
         let mut scrape = Scrape::default();
         let done = ("sojourn_webhook_attempts_done_total", "x", 7);
         let breaker = ("sojourn_webhook_breaker", "x", 2);
-        scrape.add(
-            &[("workspace", "w"), ("webhook", "c\"rm")],
-            &[done, breaker],
-        );
+        scrape.add(&[("workspace", "w"), ("webhook", "c\"rm")], &[done, breaker]);
         let old = derive(&scrape);
         let families: Vec<_> = scrape.0.into_values().chain(old.0.into_values()).collect();
         let text = prometheus::TextEncoder::new().encode_to_string(&families);

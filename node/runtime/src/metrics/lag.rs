@@ -13,9 +13,7 @@ pub fn collect(scrape: &mut Scrape, api: &ApiContext, fired: &mut Lateness) {
     let now = clock::wall();
     let age = |since: Time| now.0.saturating_sub(since.0).max(0) as f64 / 1e6;
     let mut first_due = now;
-    let kinds = ActionKind::ALL
-        .iter()
-        .filter(|kind| !kind.goes_to(Destination::Person));
+    let kinds = ActionKind::ALL.iter().filter(|kind| !kind.goes_to(Destination::Person));
     let mut queued: BTreeMap<ActionKind, Time> = kinds.map(|kind| (*kind, now)).collect();
     for shard in api.shards.all() {
         let is_owned = *shard.open().borrow();
@@ -24,9 +22,7 @@ pub fn collect(scrape: &mut Scrape, api: &ApiContext, fired: &mut Lateness) {
         if is_owned {
             first_due = first_due.min(lag.first_due.unwrap_or(now));
             for &(kind, since) in &lag.queued_since {
-                queued
-                    .entry(kind)
-                    .and_modify(|oldest| *oldest = since.min(*oldest));
+                queued.entry(kind).and_modify(|oldest| *oldest = since.min(*oldest));
             }
         }
     }
@@ -38,11 +34,6 @@ pub fn collect(scrape: &mut Scrape, api: &ApiContext, fired: &mut Lateness) {
     for (kind, since) in queued {
         let help = "How long the oldest action has been queued or running";
         let labels = [("kind", kind.word())];
-        scrape.add_one(
-            "sojourn_action_queue_age_seconds",
-            help,
-            &labels,
-            age(since),
-        );
+        scrape.add_one("sojourn_action_queue_age_seconds", help, &labels, age(since));
     }
 }

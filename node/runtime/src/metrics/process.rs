@@ -47,9 +47,7 @@ fn cgroup_limit(memberships: &str, mount: &Path) -> Option<u64> {
         };
         let groups = Path::new(group).ancestors();
         let texts = groups.map(|group| read(mount.join(controllers).join(group).join(file)));
-        texts
-            .filter_map(|text| text.trim().parse::<u64>().ok())
-            .min()
+        texts.filter_map(|text| text.trim().parse::<u64>().ok()).min()
     });
     limits.min()
 }

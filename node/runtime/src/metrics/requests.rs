@@ -10,9 +10,8 @@ use tokio::time::Instant;
 use tonic::Code;
 
 /// The upper bounds of the latency buckets, in seconds.
-const BUCKETS: [f64; 14] = [
-    0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 5.0, 10.0, 60.0,
-];
+const BUCKETS: [f64; 14] =
+    [0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 5.0, 10.0, 60.0];
 /// The prefixes of HTTP routes that are measured as RPCs, or are probes.
 const UNMEASURED: [&str; 5] = ["/sojourn.v1.", "/api/", "/health", "/ready", "/metrics"];
 
@@ -29,28 +28,18 @@ impl Requests {
         let help = "Time from the arrival of a signal until its receipt or error";
         let signals = Histogram::with_opts(latency("sojourn_signal_duration_seconds", help))?;
         let help = "Time from the arrival of a request until its response begins";
-        let durations = HistogramVec::new(
-            latency("sojourn_request_duration_seconds", help),
-            &["method"],
-        )?;
+        let durations =
+            HistogramVec::new(latency("sojourn_request_duration_seconds", help), &["method"])?;
         let results = Opts::new("sojourn_requests_total", "Requests, by gRPC or HTTP status");
         let results = IntCounterVec::new(results, &["method", "code"])?;
         registry.register(Box::new(signals.clone()))?;
         registry.register(Box::new(durations.clone()))?;
         registry.register(Box::new(results.clone()))?;
-        Ok(Requests {
-            signals,
-            durations,
-            results,
-        })
+        Ok(Requests { signals, durations, results })
     }
 
     fn start<'a>(&'a self, method: &'a str) -> Timer<'a> {
-        Timer {
-            requests: self,
-            method,
-            started: Some(Instant::now()),
-        }
+        Timer { requests: self, method, started: Some(Instant::now()) }
     }
 }
 
@@ -66,10 +55,7 @@ impl Timer<'_> {
         if let Some(started) = self.started.take() {
             let durations = self.requests.durations.with_label_values(&[self.method]);
             durations.observe(started.elapsed().as_secs_f64());
-            self.requests
-                .results
-                .with_label_values(&[self.method, code])
-                .inc();
+            self.requests.results.with_label_values(&[self.method, code]).inc();
         }
     }
 }
@@ -86,9 +72,7 @@ pub(crate) async fn measure_rpc<B>(
     path: &str,
     response: impl Future<Output = http::Response<B>>,
 ) -> http::Response<B> {
-    let mut timer = metrics
-        .requests
-        .start(path.trim_start_matches("/sojourn.v1."));
+    let mut timer = metrics.requests.start(path.trim_start_matches("/sojourn.v1."));
     let response = response.await;
     // Only a call that fails before its first message has its status in the headers.
     match response.headers().get("grpc-status") {

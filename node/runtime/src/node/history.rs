@@ -32,9 +32,7 @@ fn open_history(folder: &Folder, has_log: bool) -> Result<Arc<Store>, NodeError>
     let history = Arc::new(Store::open(&folder.dir.join("history"))?);
     let known = match history.shards()?.is_empty() {
         false => Some("the history contains entries from it"),
-        true => folder
-            .had_log()
-            .then_some("the file log-begun shows that it existed"),
+        true => folder.had_log().then_some("the file log-begun shows that it existed"),
     };
     if let Some(known) = known.filter(|_| !has_log) {
         // Opening it anyway would start a new log and reuse old entry numbers.

@@ -31,10 +31,7 @@ pub(super) async fn own_what_nobody_else_can(
             continue;
         }
         // A log that has lost its end may no longer list the other voters.
-        if !timeout_at(deadline, shard.group.confirmed_voters())
-            .await
-            .is_ok_and(is_only_here)
-        {
+        if !timeout_at(deadline, shard.group.confirmed_voters()).await.is_ok_and(is_only_here) {
             continue;
         }
 

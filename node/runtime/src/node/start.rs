@@ -126,12 +126,7 @@ async fn run_phases(
     let admin_socket = AdminSocket::bind(&config.data.dir);
     let seeds = bootstrap::seeds(config)?;
     let me = NodeInfo::of(config, &ports)?;
-    let Ports {
-        grpc,
-        http,
-        public,
-        peer,
-    } = ports;
+    let Ports { grpc, http, public, peer } = ports;
     let (http_address, pages) = (http.address(), LatePages::default());
     let (public_address, public_pages) = (public.as_ref().map(Port::address), LatePages::default());
     let (unlisten, mut listeners) = (CancellationToken::new(), JoinSet::new());
@@ -166,16 +161,11 @@ async fn run_phases(
     }
     let context = (catalog.clone(), config.data.dir.clone());
     let follow = |(catalog, dir)| rules::follow(catalog, dir);
-    startup
-        .jobs
-        .spawn(Job::restartable("guarded_marker", &context, follow));
-    let (replicas, intake) = startup
-        .open_replicas(&storage, search, catalog, features.authority)
-        .await?;
+    startup.jobs.spawn(Job::restartable("guarded_marker", &context, follow));
+    let (replicas, intake) =
+        startup.open_replicas(&storage, search, catalog, features.authority).await?;
     let compare = timekeeper.run(replicas.membership.clone());
-    startup
-        .jobs
-        .spawn(Job::essential("clock_comparison", compare));
+    startup.jobs.spawn(Job::essential("clock_comparison", compare));
     let closing = CancellationToken::new();
     let own_address = admin_socket.as_ref().and_then(AdminSocket::server);
     let own_address = own_address.unwrap_or_else(|| format!("http://{}", grpc.address()));
@@ -188,9 +178,7 @@ async fn run_phases(
 
     let supervisor = replicas.replicas.supervisor.actor.clone();
     let grpc_ports = GrpcPorts::new(&grpc, admin_socket.as_ref())?;
-    let unwanted = startup
-        .start_jobs(&storage, replicas, &mut registry, seeds)
-        .await?;
+    let unwanted = startup.start_jobs(&storage, replicas, &mut registry, seeds).await?;
 
     let cleared = damage::clear(&config.data.dir);
     cleared.map_err(|error| startup.folder.not_written(&error))?;
@@ -198,12 +186,7 @@ async fn run_phases(
     let own_pages = own_pages(config, &startup.listeners);
     public_pages.set(http::public_routes(&registry, own_pages.clone()));
     pages.set(http::routes(&registry, own_pages.clone()));
-    listeners.spawn(grpc::listen(
-        &registry,
-        grpc_ports,
-        own_pages,
-        unlisten.clone(),
-    ));
+    listeners.spawn(grpc::listen(&registry, grpc_ports, own_pages, unlisten.clone()));
     Ok(Node {
         grpc: grpc.address(),
         http: http_address,
@@ -235,13 +218,8 @@ fn own_pages(config: &Config, listeners: &Listeners) -> OwnPages {
     let configured = [&listen.advertise, &listen.public_url, &listen.console_url];
     let certified = listeners.certificate_names();
     let certified = certified.iter().map(|name| Some(name.as_str()));
-    OwnPages::new(
-        configured
-            .into_iter()
-            .map(Option::as_deref)
-            .chain(certified),
-    )
-    .with_console(listen.configured_console_url())
+    OwnPages::new(configured.into_iter().map(Option::as_deref).chain(certified))
+        .with_console(listen.configured_console_url())
 }
 
 impl<'a> Startup<'a> {
@@ -314,12 +292,7 @@ impl<'a> Startup<'a> {
         joined: Option<&JoinResponse>,
     ) -> Result<(Arc<Search>, Arc<Catalog>), NodeError> {
         let (config, folder, me) = (self.config, &self.folder, &self.me);
-        let Storage {
-            history,
-            host,
-            introductions,
-            ..
-        } = storage;
+        let Storage { history, host, introductions, .. } = storage;
         let search = Arc::new(Search {
             introductions: introductions.clone(),
             seeds: config.cluster.join.clone(),
@@ -327,8 +300,7 @@ impl<'a> Startup<'a> {
             catalog: Default::default(),
         });
         search.first().await;
-        self.jobs
-            .spawn(Job::essential("node_identity", search.clone().run()));
+        self.jobs.spawn(Job::essential("node_identity", search.clone().run()));
         let catalog = bootstrap::open_catalog(host, folder, config, history.clone(), me, joined);
         let catalog = tokio::select! {
             biased;
@@ -358,27 +330,15 @@ impl<'a> Startup<'a> {
         authority: Arc<dyn Authority>,
     ) -> Result<(Replicas, Intake), NodeError> {
         let (config, folder, me) = (self.config, &self.folder, &self.me);
-        let Storage {
-            history,
-            host,
-            transport,
-            ..
-        } = storage;
+        let Storage { history, host, transport, .. } = storage;
         let retention = config.retention.ended().map_err(NodeError::Usage)?;
         let shards = Arc::new(Shards::new(
             bootstrap::shards_of(&catalog, folder, config)?,
             SignalTypes::open(&folder.dir, retention),
         ));
-        self.jobs
-            .spawn(Job::restartable("catalog_views", &catalog, Catalog::follow));
-        let topology = Arc::new(Topology::new(
-            folder.node,
-            shards.clone(),
-            catalog.cluster(),
-        ));
-        let supervisor = Supervisor::start()
-            .await
-            .map_err(|e| NodeError::other(&e))?;
+        self.jobs.spawn(Job::restartable("catalog_views", &catalog, Catalog::follow));
+        let topology = Arc::new(Topology::new(folder.node, shards.clone(), catalog.cluster()));
+        let supervisor = Supervisor::start().await.map_err(|e| NodeError::other(&e))?;
         let (gone_tx, gone) = mpsc::unbounded_channel();
         let endpoints =
             Endpoints::new(catalog.clone(), gone_tx).map_err(|e| NodeError::other(&e))?;
@@ -456,19 +416,7 @@ impl<'a> Startup<'a> {
             folder_level: folder.level.clone(),
         });
         level::refresh(&membership).await;
-        Ok((
-            Replicas {
-                replicas,
-                membership,
-            },
-            Intake {
-                queue,
-                handed,
-                router,
-                disk_full,
-                gone,
-            },
-        ))
+        Ok((Replicas { replicas, membership }, Intake { queue, handed, router, disk_full, gone }))
     }
 
     /// Builds the services that all features share, and a registry for the features.
@@ -479,19 +427,11 @@ impl<'a> Startup<'a> {
         closing: &CancellationToken,
         own_address: String,
     ) -> Result<Registry<'a>, NodeError> {
-        let Intake {
-            queue,
-            handed,
-            router,
-            disk_full,
-            gone,
-        } = intake;
+        let Intake { queue, handed, router, disk_full, gone } = intake;
         let topology = &membership.topology;
         let metrics = Metrics::new().map_err(|e| NodeError::other(&e))?;
-        let connections = Arc::new(Connections::new(
-            topology.clone(),
-            membership.transport.clone(),
-        ));
+        let connections =
+            Arc::new(Connections::new(topology.clone(), membership.transport.clone()));
         let forwarder =
             Forwarder::new(queue.clone(), handed, topology.clone(), connections.clone());
         self.jobs.spawn(forwarder.into_job(self.stop.clone()));
@@ -500,10 +440,7 @@ impl<'a> Startup<'a> {
             topology: topology.clone(),
             catalog: membership.catalog.clone(),
             membership: membership.clone(),
-            owners: Owners {
-                membership: membership.clone(),
-                connections,
-            },
+            owners: Owners { membership: membership.clone(), connections },
             queue,
             router,
             disk_full,
@@ -535,10 +472,7 @@ impl<'a> Startup<'a> {
         seeds: Seeds,
     ) -> Result<watch::Receiver<Option<String>>, NodeError> {
         let (folder, me) = (&self.folder, &self.me);
-        let Replicas {
-            replicas,
-            membership,
-        } = replicas;
+        let Replicas { replicas, membership } = replicas;
         let topology = &membership.topology;
         let layout = topology.cluster().layout().map_err(NodeError::Other)?;
         // Start listening to peers before waiting for anything. Without their addresses, this node could not be elected,

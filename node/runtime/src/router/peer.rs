@@ -90,9 +90,7 @@ async fn at_owner(
     let shard = api.shards.of(record.hash);
     // Every step is safe to repeat, like a read.
     let owners = &api.owners;
-    owners
-        .at_owner(call, Kind::Read, shard, request, here, Ask)
-        .await
+    owners.at_owner(call, Kind::Read, shard, request, here, Ask).await
 }
 
 /// Steps are not subject to admission control, because signals may be waiting for the merge that they complete.

@@ -67,10 +67,7 @@ fn settings<'a>(view: &'a View, workspace: &str) -> Option<&'a Settings> {
 }
 
 fn overloaded(cause: &'static str) -> Reply {
-    Reply::Overloaded {
-        cause,
-        retry_after: RETRY_AFTER,
-    }
+    Reply::Overloaded { cause, retry_after: RETRY_AFTER }
 }
 
 impl SignalRouter {
@@ -152,12 +149,7 @@ impl SignalRouter {
                 Reply::Error(errors::item_error(&status))
             }
         };
-        Err(Undelivered {
-            customer,
-            input,
-            responder,
-            reply,
-        })
+        Err(Undelivered { customer, input, responder, reply })
     }
 
     /// Sends a signal to its first record. That is usually enough, and then no task is needed.
@@ -172,11 +164,7 @@ impl SignalRouter {
         let record = CustomerKey {
             hash: lane,
             workspace: job.workspace.clone(),
-            key: if sent == job.route.first {
-                sent
-            } else {
-                job.route.first.clone()
-            },
+            key: if sent == job.route.first { sent } else { job.route.first.clone() },
         };
         let (router, signal, until) = (self.clone(), job.signal.clone(), job.until);
         let responder = Responder::callback(move |reply| {

@@ -28,17 +28,9 @@ struct Item {
 #[derive(Clone)]
 enum Content {
     /// A copy of the signal's decision. The signal and receipt are derived from it only if someone reads the feed.
-    Record {
-        record: Vec<u8>,
-        position: v1::Position,
-        exact_time: bool,
-    },
+    Record { record: Vec<u8>, position: v1::Position, exact_time: bool },
     /// A signal without a suitable record, such as a duplicate or a large signal.
-    Encoded {
-        signal: Vec<u8>,
-        receipt: Vec<u8>,
-        shortened: bool,
-    },
+    Encoded { signal: Vec<u8>, receipt: Vec<u8>, shortened: bool },
     /// An erasure has removed it.
     Forgotten,
 }
@@ -64,37 +56,18 @@ impl Content {
         } else {
             sent.encode_to_vec()
         };
-        Content::Encoded {
-            signal,
-            receipt: receipt.encode_to_vec(),
-            shortened,
-        }
+        Content::Encoded { signal, receipt: receipt.encode_to_vec(), shortened }
     }
 }
 
 impl Item {
     fn decode(self) -> Option<v1::RecentSignal> {
         let (signal, receipt, shortened) = match self.content {
-            Content::Record {
-                record,
-                position,
-                exact_time,
-            } => {
+            Content::Record { record, position, exact_time } => {
                 let (signal, receipt) = with_signal(&record.into(), position)?;
-                (
-                    v1::Signal {
-                        exact_time,
-                        ..signal
-                    },
-                    receipt,
-                    false,
-                )
+                (v1::Signal { exact_time, ..signal }, receipt, false)
             }
-            Content::Encoded {
-                signal,
-                receipt,
-                shortened,
-            } => (
+            Content::Encoded { signal, receipt, shortened } => (
                 v1::Signal::decode(signal.as_slice()).ok()?,
                 v1::Receipt::decode(receipt.as_slice()).ok()?,
                 shortened,
@@ -112,18 +85,12 @@ impl Item {
 
 impl Feed {
     pub fn new(started: i64) -> Feed {
-        Feed(Mutex::new(Ring {
-            items: VecDeque::new(),
-            next: started.unsigned_abs(),
-        }))
+        Feed(Mutex::new(Ring { items: VecDeque::new(), next: started.unsigned_abs() }))
     }
 
     pub fn push(&self, receipted: Receipted<'_>, at: i64) {
-        let item = Item {
-            workspace: receipted.workspace.clone(),
-            at,
-            content: Content::of(receipted),
-        };
+        let item =
+            Item { workspace: receipted.workspace.clone(), at, content: Content::of(receipted) };
         let mut ring = self.0.lock();
         if ring.items.len() == limits::FEED_SIGNALS {
             ring.items.pop_front();
@@ -165,10 +132,7 @@ impl Feed {
             let items = unread.filter(|item| *item.workspace == request.workspace);
             (items.cloned().collect::<Vec<_>>(), first, ring.next)
         };
-        let (kind, customer) = (
-            request.r#type.to_lowercase(),
-            request.customer.to_lowercase(),
-        );
+        let (kind, customer) = (request.r#type.to_lowercase(), request.customer.to_lowercase());
         let is_wanted = |signal: &v1::Signal| {
             let mut values = signal.identifiers.iter().map(|i| i.value.to_lowercase());
             signal.r#type.to_lowercase().contains(&kind)

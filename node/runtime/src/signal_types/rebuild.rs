@@ -21,10 +21,7 @@ pub struct Rebuild {
 impl Rebuild {
     /// Starts the catalogue of a new data directory.
     pub fn new(dir: &Path) -> Rebuild {
-        Rebuild {
-            catalogue: SignalTypes::open(dir, None),
-            newest: vec![(0, 0); SHAPES],
-        }
+        Rebuild { catalogue: SignalTypes::open(dir, None), newest: vec![(0, 0); SHAPES] }
     }
 
     /// Adds a shard's recorded signals. Blocks. Damaged history is skipped, because it must not prevent a restore.
@@ -70,10 +67,7 @@ impl Rebuild {
     /// The file cannot be written.
     pub fn finish(self) -> io::Result<()> {
         for workspace in self.catalogue.workspaces() {
-            self.catalogue
-                .store
-                .lock()
-                .forget_examples(&workspace, i64::MAX);
+            self.catalogue.store.lock().forget_examples(&workspace, i64::MAX);
         }
         self.catalogue.write()
     }

@@ -69,14 +69,8 @@ impl Store {
 
     /// The types of which a signal has been discarded, and when that last happened.
     pub fn discarded(&self, space: &str) -> Vec<(String, i64)> {
-        let types = self
-            .workspaces
-            .get(space)
-            .into_iter()
-            .flat_map(|w| &w.types);
-        types
-            .filter_map(|(kind, entry)| Some((kind.clone(), entry.seen.last_discarded?)))
-            .collect()
+        let types = self.workspaces.get(space).into_iter().flat_map(|w| &w.types);
+        types.filter_map(|(kind, entry)| Some((kind.clone(), entry.seen.last_discarded?))).collect()
     }
 
     pub fn merge(&mut self, other: stored::SeenSignals) {
@@ -203,10 +197,7 @@ impl Store {
                 overflowed_at: workspace.overflowed_at,
             })
         });
-        stored::SeenSignals {
-            workspaces: workspaces.collect(),
-            revision: self.revision,
-        }
+        stored::SeenSignals { workspaces: workspaces.collect(), revision: self.revision }
     }
 
     pub fn list(&self, space: &str, now: i64) -> v1::ListSignalTypesResponse {

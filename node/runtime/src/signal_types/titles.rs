@@ -6,11 +6,8 @@ use sojourn_proto::v1;
 /// Lists the titles of a workspace's signal types.
 pub fn list(api: &ApiContext, space: &str) -> v1::ListTitlesResponse {
     let titles = api.catalog.titles();
-    let shown = titles.of(space).map(|(kind, title)| v1::TypeTitle {
-        r#type: kind.to_owned(),
-        title: title.to_owned(),
-    });
-    v1::ListTitlesResponse {
-        titles: shown.collect(),
-    }
+    let shown = titles
+        .of(space)
+        .map(|(kind, title)| v1::TypeTitle { r#type: kind.to_owned(), title: title.to_owned() });
+    v1::ListTitlesResponse { titles: shown.collect() }
 }

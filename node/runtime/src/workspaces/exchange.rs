@@ -24,11 +24,7 @@ pub async fn run(cluster: Arc<ClusterContext>) {
         if is_metered || !meters.is_synced() {
             exchange(&cluster).await;
         }
-        let pause = if is_metered && !meters.is_synced() {
-            FIRST_RETRY
-        } else {
-            INTERVAL
-        };
+        let pause = if is_metered && !meters.is_synced() { FIRST_RETRY } else { INTERVAL };
         tokio::select! {
             () = tokio::time::sleep(pause) => {}
             Ok(()) = views.changed(), if !is_metered => {}
@@ -86,9 +82,7 @@ pub(crate) async fn store(
     report: UsageReport,
 ) -> Result<UsageReport, String> {
     let change = (!report.workspaces.is_empty()).then_some(Change::QuotaUsage(report));
-    let stored = cluster
-        .catalog
-        .change_unviewed("", INTERVAL, |_| Ok(change));
+    let stored = cluster.catalog.change_unviewed("", INTERVAL, |_| Ok(change));
     stored.await.map_err(|error| error.to_string())?;
     Ok(cluster.catalog.state().workspaces.usage())
 }

@@ -20,14 +20,8 @@ const CHANNELS: [(&str, f64); 6] = [
     ("Social media", 0.42),
     ("Referral", 0.88),
 ];
-const STREETS: [&str; 6] = [
-    "Alder Close",
-    "Canal Wharf",
-    "Foxglove Lane",
-    "Mill Yard",
-    "Orchard Row",
-    "Weavers Court",
-];
+const STREETS: [&str; 6] =
+    ["Alder Close", "Canal Wharf", "Foxglove Lane", "Mill Yard", "Orchard Row", "Weavers Court"];
 
 /// Returns the stories of `count` customers who arrived before `now`. Those with imminent timers come first.
 pub(super) fn population(count: usize, now: i64) -> Vec<Story> {
@@ -118,13 +112,7 @@ impl Customer {
 
     fn send(&mut self, kind: &'static str, data: Value) -> &mut Step {
         let index = self.steps.len();
-        self.steps.push(Step {
-            at: self.at,
-            kind,
-            data,
-            imported: false,
-            scheduled: false,
-        });
+        self.steps.push(Step { at: self.at, kind, data, imported: false, scheduled: false });
         &mut self.steps[index]
     }
 
@@ -156,9 +144,7 @@ impl Customer {
         if self.chance(0.27) {
             self.wait(3 * MINUTE, 50 * MINUTE);
         } else if self.chance(0.08) {
-            self.wait(2 * HOUR, 6 * DAY)
-                .event("shop.cart.emptied")
-                .imported = true;
+            self.wait(2 * HOUR, 6 * DAY).event("shop.cart.emptied").imported = true;
             return;
         } else if self.chance(0.26) {
             // Most orders follow an email, and the first email and the discount work best.
@@ -167,8 +153,7 @@ impl Customer {
         } else {
             return;
         }
-        self.send("shop.order.placed", json!({ "total": total }))
-            .imported = true;
+        self.send("shop.order.placed", json!({ "total": total })).imported = true;
         if self.chance(0.2) {
             self.wait(10 * DAY, 50 * DAY).shop();
         }
@@ -180,8 +165,7 @@ impl Customer {
         let (product, _) = self.wait(HOUR, DAY).fill_cart();
         let item = product.name(is_german(self.number));
         let details = json!({ "product": item, "price": (product.price * 0.85).floor() });
-        self.wait(2 * DAY, 3 * DAY)
-            .send("shop.price.dropped", details);
+        self.wait(2 * DAY, 3 * DAY).send("shop.price.dropped", details);
     }
 
     /// Goes back in time, so that a timer of this length is due just after the demo starts.
@@ -206,8 +190,7 @@ impl Customer {
     fn loan_due_for_reminder(&mut self) {
         self.rewind_for_timer(6 * DAY);
         self.submit_application();
-        self.wait(HOUR, DAY)
-            .send("loan.document.uploaded", json!({ "kind": "id" }));
+        self.wait(HOUR, DAY).send("loan.document.uploaded", json!({ "kind": "id" }));
     }
 
     fn viewing_due_for_reminder(&mut self) {
@@ -247,14 +230,11 @@ impl Customer {
         if self.chance(0.62) {
             let minutes: i64 = 50 - self.rng.random_range(0..7_i64).pow(2);
             self.at += minutes * MINUTE;
-            self.send("webinar.attendee.left", json!({ "minutes": minutes }))
-                .scheduled = true;
+            self.send("webinar.attendee.left", json!({ "minutes": minutes })).scheduled = true;
             interest = 0.42;
         }
         if self.chance(interest) {
-            self.wait(3 * HOUR, 6 * DAY)
-                .event("crm.consultation.booked")
-                .scheduled = true;
+            self.wait(3 * HOUR, 6 * DAY).event("crm.consultation.booked").scheduled = true;
             if self.chance(0.7) {
                 self.wait(2 * DAY, 10 * DAY).enquire();
             }
@@ -284,8 +264,7 @@ impl Customer {
             return;
         }
         let price = 5_000 * self.rng.random_range(44..110_u32);
-        self.wait(4 * HOUR, 7 * DAY)
-            .send("crm.offer.made", json!({ "price": price }));
+        self.wait(4 * HOUR, 7 * DAY).send("crm.offer.made", json!({ "price": price }));
         self.wait_for_staff(3 * HOUR, 4 * DAY);
         if self.chance(0.25) {
             self.event("crm.offer.rejected");
@@ -300,8 +279,7 @@ impl Customer {
         if self.chance(0.1) {
             return;
         }
-        self.wait_for_staff(10 * DAY, 28 * DAY)
-            .event("legal.contract.signed");
+        self.wait_for_staff(10 * DAY, 28 * DAY).event("legal.contract.signed");
         self.wait_for_staff(HOUR, 5 * DAY)
             .send("billing.deposit.paid", json!({ "deposit": price / 10 }));
         if self.chance(0.6) {
@@ -319,13 +297,10 @@ impl Customer {
             self.send("crm.viewing.booked", details);
             if self.chance(0.86) {
                 self.at = starts;
-                self.wait(25 * MINUTE, HOUR)
-                    .event("crm.viewing.completed")
-                    .scheduled = true;
+                self.wait(25 * MINUTE, HOUR).event("crm.viewing.completed").scheduled = true;
                 return true;
             }
-            self.wait(2 * HOUR, 20 * HOUR)
-                .event("crm.viewing.cancelled");
+            self.wait(2 * HOUR, 20 * HOUR).event("crm.viewing.cancelled");
             if self.chance(0.45) {
                 return false;
             }
@@ -339,31 +314,24 @@ impl Customer {
 
     fn apply_for_loan(&mut self) {
         self.submit_application();
-        for (kind, uploaded, within) in [
-            ("id", 0.93, DAY),
-            ("payslip", 0.93, 5 * DAY),
-            ("bank_statement", 0.9, 8 * DAY),
-        ] {
+        for (kind, uploaded, within) in
+            [("id", 0.93, DAY), ("payslip", 0.93, 5 * DAY), ("bank_statement", 0.9, 8 * DAY)]
+        {
             if !self.chance(uploaded) {
                 if self.chance(0.3) {
                     self.wait(DAY, 8 * DAY).event("loan.application.withdrawn");
                 }
                 return;
             }
-            self.wait(5 * MINUTE, within)
-                .send("loan.document.uploaded", json!({ "kind": kind }));
+            self.wait(5 * MINUTE, within).send("loan.document.uploaded", json!({ "kind": kind }));
         }
         // Borderline scores need an underwriter's decision, which history cannot supply: see `referred_loan`.
         let approved = self.chance(0.8);
-        let score: u32 = self
-            .rng
-            .random_range(if approved { 650..850 } else { 380..550 });
-        self.wait_for_staff(HOUR, 2 * DAY)
-            .send("loan.credit.scored", json!({ "score": score }));
+        let score: u32 = self.rng.random_range(if approved { 650..850 } else { 380..550 });
+        self.wait_for_staff(HOUR, 2 * DAY).send("loan.credit.scored", json!({ "score": score }));
         if approved && self.chance(0.84) {
             self.wait(2 * HOUR, 9 * DAY).event("loan.offer.signed");
-            self.wait_for_staff(2 * DAY, 8 * DAY)
-                .event("loan.funds.released");
+            self.wait_for_staff(2 * DAY, 8 * DAY).event("loan.funds.released");
         }
     }
 
@@ -372,12 +340,10 @@ impl Customer {
         self.at -= 3 * DAY;
         self.wait(HOUR, DAY).submit_application();
         for kind in ["payslip", "id", "bank_statement"] {
-            self.wait(5 * MINUTE, 5 * HOUR)
-                .send("loan.document.uploaded", json!({ "kind": kind }));
+            self.wait(5 * MINUTE, 5 * HOUR).send("loan.document.uploaded", json!({ "kind": kind }));
         }
         let score: u32 = self.rng.random_range(550..650);
-        self.wait(HOUR, 20 * HOUR)
-            .send("loan.credit.scored", json!({ "score": score }));
+        self.wait(HOUR, 20 * HOUR).send("loan.credit.scored", json!({ "score": score }));
     }
 
     /// A landlord signs up for the company's lettings service.
@@ -388,31 +354,25 @@ impl Customer {
         if !self.chance(0.93) {
             return;
         }
-        self.wait_for_staff(4 * HOUR, 5 * DAY)
-            .event("crm.kickoff.completed");
+        self.wait_for_staff(4 * HOUR, 5 * DAY).event("crm.kickoff.completed");
         let mut completion = 0.9;
         if self.chance(0.35) {
             let priority = self.pick(&["high", "high", "normal"]);
-            self.wait(HOUR, 3 * DAY)
-                .send("support.ticket.opened", json!({ "priority": priority }));
-            self.wait_for_staff(2 * HOUR, 3 * DAY)
-                .event("support.ticket.solved");
+            self.wait(HOUR, 3 * DAY).send("support.ticket.opened", json!({ "priority": priority }));
+            self.wait_for_staff(2 * HOUR, 3 * DAY).event("support.ticket.solved");
             completion = 0.72;
         }
         if !self.chance(completion) {
             if self.chance(0.5) {
-                self.wait(3 * DAY, 15 * DAY)
-                    .event("billing.subscription.cancelled");
+                self.wait(3 * DAY, 15 * DAY).event("billing.subscription.cancelled");
             }
             return;
         }
-        self.wait(HOUR, 6 * DAY)
-            .send("app.setup.updated", json!({ "status": "complete" }));
+        self.wait(HOUR, 6 * DAY).send("app.setup.updated", json!({ "status": "complete" }));
         self.wait(10 * MINUTE, 4 * DAY)
             .send("billing.mandate.updated", json!({ "status": "active" }));
         if self.chance(0.95) {
-            self.wait_for_staff(3 * DAY, 8 * DAY)
-                .event("billing.invoice.paid");
+            self.wait_for_staff(3 * DAY, 8 * DAY).event("billing.invoice.paid");
         }
     }
 }

@@ -15,9 +15,7 @@ pub(super) const FIRST_TIMERS: i64 = 8;
 /// Relative traffic from Monday to Sunday.
 const WEEKDAYS: [f64; 7] = [0.95, 1.0, 0.95, 0.9, 0.75, 0.45, 0.55];
 /// Relative traffic in each two hours of the day.
-const HOURS: [f64; 12] = [
-    0.08, 0.03, 0.05, 0.3, 0.7, 0.85, 1.0, 0.75, 0.7, 0.95, 0.9, 0.35,
-];
+const HOURS: [f64; 12] = [0.08, 0.03, 0.05, 0.3, 0.7, 0.85, 1.0, 0.75, 0.7, 0.95, 0.9, 0.35];
 const THURSDAY: usize = 3;
 
 const TOPICS: [&str; 4] = [
@@ -57,11 +55,7 @@ pub(super) fn arrival(rng: &mut StdRng, now: i64) -> i64 {
 
 /// Moves a time out of the night.
 pub(super) fn waking_hours(at: i64) -> i64 {
-    if at % DAY < 7 * HOUR {
-        at + 9 * HOUR
-    } else {
-        at
-    }
+    if at % DAY < 7 * HOUR { at + 9 * HOUR } else { at }
 }
 
 /// Moves a time forward to a weekday between 09:00 and 17:00.
@@ -89,9 +83,7 @@ pub(super) fn next_webinar(at: i64, now: i64) -> Webinar {
         .find(|&t| t > at && weekday(t) == THURSDAY && (t - now).abs() > 4 * DAY)
         .unwrap_or(at);
     let soon = now + FIRST_TIMERS;
-    let special = [soon - 2 * HOUR, soon + DAY]
-        .into_iter()
-        .find(|&t| t > at && t < thursday);
+    let special = [soon - 2 * HOUR, soon + DAY].into_iter().find(|&t| t > at && t < thursday);
     let starts = special.unwrap_or(thursday);
     Webinar {
         topic: TOPICS[(starts / DAY) as usize % TOPICS.len()],

@@ -10,15 +10,8 @@ const LAST_NAMES: &str = "Abbott Adeyemi Ahmed Alvarez Andersen Baker Bennett Bi
     Novak Okafor Park Patel Petrov Reid Rossi Santos Shah Silva Singh Tanaka Taylor Turner Walker Ward Wong Wright \
     Yilmaz Young Zhang";
 const DOMAINS: [&str; 3] = ["example.com", "example.org", "example.net"];
-const CITIES: [&str; 7] = [
-    "Bristol",
-    "Leeds",
-    "London",
-    "Manchester",
-    "London",
-    "Glasgow",
-    "Cardiff",
-];
+const CITIES: [&str; 7] =
+    ["Bristol", "Leeds", "London", "Manchester", "London", "Glasgow", "Cardiff"];
 
 pub(super) struct Person {
     pub number: usize,
@@ -34,10 +27,7 @@ impl Person {
         let last: Vec<&str> = LAST_NAMES.split(' ').collect();
         // The lengths of the three lists are coprime, so every combination occurs once before any repeats.
         let round = number / (first.len() * last.len() * DOMAINS.len());
-        let (first, last) = (
-            first[number * 17 % first.len()],
-            last[number * 29 % last.len()],
-        );
+        let (first, last) = (first[number * 17 % first.len()], last[number * 29 % last.len()]);
         let suffix = match round {
             0 => String::new(),
             round => (round + 1).to_string(),
@@ -47,11 +37,7 @@ impl Person {
             number,
             name: format!("{first} {last}"),
             email: format!("{first}.{last}{suffix}@{domain}").to_lowercase(),
-            city: if is_german(number) {
-                "Berlin"
-            } else {
-                CITIES[number % CITIES.len()]
-            },
+            city: if is_german(number) { "Berlin" } else { CITIES[number % CITIES.len()] },
         }
     }
 }

@@ -34,9 +34,7 @@ pub(super) fn cart(product: &Product, customer: usize, in_german: bool) -> Value
     let mut lines: Vec<(&Product, u32)> =
         ALL[MAIN..].iter().zip([3, 2]).skip(customer % 3).collect();
     lines.insert(0, (product, 1));
-    let pence = lines
-        .iter()
-        .map(|(p, n)| (p.price * 100.0).round() * f64::from(*n));
+    let pence = lines.iter().map(|(p, n)| (p.price * 100.0).round() * f64::from(*n));
     let items = lines.iter().map(|(p, quantity)| {
         json!({ "name": p.name(in_german), "quantity": quantity, "price": p.price, "image": p.image })
     });

@@ -43,23 +43,11 @@ pub(super) async fn welcome(client: &Client) -> Result<(), Error> {
     let steps = [
         ("ada", 0, signup, r#"{"plan":"basic"}"#, History::More),
         ("ada", 1, confirmed, "{}", History::More),
-        (
-            "ada",
-            5 * HOUR,
-            order,
-            r#"{"status":"paid","total":60}"#,
-            History::Last,
-        ),
+        ("ada", 5 * HOUR, order, r#"{"status":"paid","total":60}"#, History::Last),
         ("bo", HOUR, signup, r#"{"plan":"pro"}"#, History::Last),
         ("cleo", DAY, signup, r#"{"plan":"pro"}"#, History::More),
         ("cleo", DAY + 1, confirmed, "{}", History::More),
-        (
-            "cleo",
-            DAY + HOUR,
-            order,
-            r#"{"status":"open","total":45}"#,
-            History::Last,
-        ),
+        ("cleo", DAY + HOUR, order, r#"{"status":"open","total":45}"#, History::Last),
     ];
     let signals = steps.map(|(who, after, kind, data, place)| {
         Signal::new(kind)
@@ -77,10 +65,7 @@ pub(super) async fn company(client: &Client, customers: usize) -> Result<Vec<Sto
     workspace::install(client).await?;
     let now = calendar::now();
     let mut stories = behaviour::population(customers, now);
-    let pasts: Vec<Vec<Signal>> = stories
-        .iter_mut()
-        .map(|story| story.take_past(now))
-        .collect();
+    let pasts: Vec<Vec<Signal>> = stories.iter_mut().map(|story| story.take_past(now)).collect();
     stream::iter(pasts)
         .map(Ok)
         .try_for_each_concurrent(CONCURRENT_CUSTOMERS, |signals| send_all(client, signals))

@@ -32,22 +32,15 @@ pub(super) struct Story {
 impl Story {
     pub fn new(person: Person, mut steps: Vec<Step>, imminent: bool) -> Story {
         steps.sort_by_key(|step| step.at);
-        Story {
-            person,
-            steps: steps.into(),
-            imminent,
-            sent: 0,
-        }
+        Story { person, steps: steps.into(), imminent, sent: 0 }
     }
 
     /// Removes the steps up to `now` and returns their signals: history first, then the recent ones.
     pub fn take_past(&mut self, now: i64) -> Vec<Signal> {
         let count = self.steps.partition_point(|step| step.at <= now);
         let past: Vec<Step> = self.steps.drain(..count).collect();
-        let history = past
-            .iter()
-            .take_while(|step| step.imported || step.at < now - RECENT)
-            .count();
+        let history =
+            past.iter().take_while(|step| step.imported || step.at < now - RECENT).count();
         let signals = past.iter().enumerate().map(|(index, step)| {
             let signal = self.signal(step).time(calendar::timestamp(step.at));
             match history.saturating_sub(index) {

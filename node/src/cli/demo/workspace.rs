@@ -76,18 +76,14 @@ const TOPICS: [(&str, &str); 2] = [("abandoned_cart", "offers"), ("webinar", "we
 
 /// Saves every definition.
 pub(super) async fn install(client: &Client) -> Result<(), Error> {
-    let files = [SETTINGS, OWN_FILES, LAYOUTS, EXAMPLES]
-        .concat()
-        .into_iter();
+    let files = [SETTINGS, OWN_FILES, LAYOUTS, EXAMPLES].concat().into_iter();
     let files = files.map(|(path, text)| (path.to_owned(), with_topic(text)));
     sojourn_cli::apply_files(client, files.collect(), ACTOR, "Sample data").await
 }
 
 fn with_topic(text: &str) -> String {
-    TOPICS
-        .iter()
-        .fold(text.to_owned(), |text, (journey, topic)| {
-            let name = format!("journey: {journey}\n");
-            text.replacen(&name, &format!("{name}topic: {topic}\n"), 1)
-        })
+    TOPICS.iter().fold(text.to_owned(), |text, (journey, topic)| {
+        let name = format!("journey: {journey}\n");
+        text.replacen(&name, &format!("{name}topic: {topic}\n"), 1)
+    })
 }

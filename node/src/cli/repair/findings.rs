@@ -201,11 +201,9 @@ fn inspect_log(dir: &Path, had_log: bool, covered: &BTreeMap<u64, u64>) -> Resul
 
 fn summarise(report: &Report, covered: &BTreeMap<u64, u64>) -> Log {
     let torn = report.files.iter().filter_map(|file| match file.rest {
-        FileTail::Torn { bytes } if report.damage.is_none() => Some(Torn {
-            file: file.path.clone(),
-            offset: file.good_bytes,
-            bytes,
-        }),
+        FileTail::Torn { bytes } if report.damage.is_none() => {
+            Some(Torn { file: file.path.clone(), offset: file.good_bytes, bytes })
+        }
         _ => None,
     });
     let losses = report.losses.iter().map(|loss| Loss {

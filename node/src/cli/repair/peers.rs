@@ -45,19 +45,14 @@ pub(super) async fn check_copies(
     let dialer = Dialer::new(&peer_config(config)).map_err(NodeError::Open)?;
 
     // One address is enough to find the nodes that the directory has forgotten, or that have moved.
-    let known = addresses
-        .iter()
-        .map(|address| ask_known_peers(&dialer, address, findings));
+    let known = addresses.iter().map(|address| ask_known_peers(&dialer, address, findings));
     let mut addresses = addresses.clone();
     addresses.extend(join_all(known).await.into_iter().flatten().flatten());
 
     let deadline = Instant::now() + ELECTIONS_WITHIN;
     loop {
         let calls = addresses.iter().map(async |address| {
-            (
-                address.clone(),
-                ask_status(&dialer, address, &findings.cluster).await,
-            )
+            (address.clone(), ask_status(&dialer, address, &findings.cluster).await)
         });
         let copies = assess(join_all(calls).await, findings.node);
         if copies.healthy || copies.answered.is_empty() || Instant::now() >= deadline {
@@ -80,10 +75,7 @@ async fn ask_known_peers(
         return None;
     }
 
-    let others = peer
-        .known
-        .into_iter()
-        .filter(|known| known.node != findings.node);
+    let others = peer.known.into_iter().filter(|known| known.node != findings.node);
     Some(others.filter_map(|known| Some(known.start?.peer)).collect())
 }
 
@@ -92,9 +84,7 @@ async fn ask_status(
     address: &str,
     cluster: &str,
 ) -> Result<StatusResponse, String> {
-    let channel = dialer
-        .channel_to(address)
-        .map_err(|error| error.to_string())?;
+    let channel = dialer.channel_to(address).map_err(|error| error.to_string())?;
     let request = StatusRequest {
         cluster: cluster.to_owned(),
         level: NEWEST_LEVEL,
@@ -146,11 +136,7 @@ fn assess(answers: Vec<(String, Result<StatusResponse, String>)>, damaged_node: 
 
     let owns_catalog = owned.contains(&GroupId::CATALOG);
     if owns_catalog && unowned.is_empty() {
-        return PeerCopies {
-            healthy: true,
-            answered,
-            problems: Vec::new(),
-        };
+        return PeerCopies { healthy: true, answered, problems: Vec::new() };
     }
     if !owns_catalog && !peers.is_empty() {
         problems.push("the catalog lacks a majority, or an owner with intact data".to_owned());
@@ -161,19 +147,12 @@ fn assess(answers: Vec<(String, Result<StatusResponse, String>)>, damaged_node: 
             listed("shard", &unowned)
         ));
     }
-    PeerCopies {
-        healthy: false,
-        answered,
-        problems,
-    }
+    PeerCopies { healthy: false, answered, problems }
 }
 
 /// Releases up to 0.4.0 do not report the count, so it is also derived from the peer's replicas.
 fn shard_count(peer: &StatusResponse) -> u16 {
-    let replicas = peer
-        .groups
-        .iter()
-        .filter_map(|group| GroupId(group.group).shard());
+    let replicas = peer.groups.iter().filter_map(|group| GroupId(group.group).shard());
     let reported = u16::try_from(peer.shards).unwrap_or(u16::MAX);
     replicas.map(|shard| shard.0 + 1).fold(reported, u16::max)
 }

@@ -62,10 +62,7 @@ pub(super) fn checkpoints(dir: &Path) -> Checkpoints {
 }
 
 fn read_checkpoints(dir: &Path, covered: &mut BTreeMap<u64, u64>) -> Result<(), String> {
-    let config = HostConfig {
-        dir: dir.to_owned(),
-        ..HostConfig::default()
-    };
+    let config = HostConfig { dir: dir.to_owned(), ..HostConfig::default() };
     let (store, aside) = open_checkpoints(&config).map_err(|e| e.to_string())?;
     if let Some(aside) = aside {
         return Err(aside.why);
@@ -101,10 +98,7 @@ fn read_checkpoint(
             ));
         }
         if crc != generation.crc {
-            return Err(format!(
-                "generation {} does not match its checksum",
-                generation.number
-            ));
+            return Err(format!("generation {} does not match its checksum", generation.number));
         }
     }
     if let Some(position) = manifest.cover.and_then(|cover| cover.at) {

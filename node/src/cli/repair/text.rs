@@ -15,12 +15,7 @@ pub(super) fn report(findings: &Findings, apply_command: &str) -> String {
 
 fn write_report(findings: &Findings, apply_command: &str, out: &mut String) -> Result {
     let is_alone = findings.peers.is_none();
-    writeln!(
-        out,
-        "data directory {}, node {}",
-        findings.folder.display(),
-        findings.node
-    )?;
+    writeln!(out, "data directory {}, node {}", findings.folder.display(), findings.node)?;
     if let Some(what) = &findings.identity_damage {
         writeln!(out, "identity: damaged: {what}")?;
     } else if let Some(what) = &findings.stopped_by {
@@ -37,11 +32,7 @@ fn write_report(findings: &Findings, apply_command: &str, out: &mut String) -> R
 }
 
 fn write_log(log: &Log, is_alone: bool, out: &mut String) -> Result {
-    writeln!(
-        out,
-        "log: {} files, {} bytes of valid records",
-        log.files, log.good_bytes
-    )?;
+    writeln!(out, "log: {} files, {} bytes of valid records", log.files, log.good_bytes)?;
     for torn in &log.torn {
         writeln!(
             out,
@@ -76,27 +67,16 @@ fn write_log(log: &Log, is_alone: bool, out: &mut String) -> Result {
     writeln!(out, "  truncating the log there would lose:")?;
     for loss in damage.losses.iter().filter(|loss| !loss.is_empty()) {
         let from = loss.kept_to.map_or(0, |kept| kept + 1);
-        writeln!(
-            out,
-            "    {}: at least entries {from} to {}",
-            loss.group, loss.lost_to
-        )?;
+        writeln!(out, "    {}: at least entries {from} to {}", loss.group, loss.lost_to)?;
     }
-    writeln!(
-        out,
-        "    and anything in the damaged record itself that no checkpoint covers"
-    )
+    writeln!(out, "    and anything in the damaged record itself that no checkpoint covers")
 }
 
 fn write_checkpoints(checkpoints: &Checkpoints, is_alone: bool, out: &mut String) -> Result {
     match (&checkpoints.unchecked, &checkpoints.damage) {
         (Some(why), _) => writeln!(out, "checkpoints: not checked: {why}")?,
         (_, Some(what)) => writeln!(out, "checkpoints: damaged: {what}")?,
-        (None, None) => writeln!(
-            out,
-            "checkpoints: intact, {} groups",
-            checkpoints.covered.len()
-        )?,
+        (None, None) => writeln!(out, "checkpoints: intact, {} groups", checkpoints.covered.len())?,
     }
     if !is_alone {
         return Ok(());
@@ -158,10 +138,7 @@ fn write_rebuild(
         );
     }
 
-    writeln!(
-        out,
-        "peers: they hold a healthy copy of the catalog and of every shard"
-    )?;
+    writeln!(out, "peers: they hold a healthy copy of the catalog and of every shard")?;
     if findings.applied.is_empty() {
         return writeln!(
             out,

@@ -77,13 +77,9 @@ impl Net {
         within: u64,
     ) -> Result<(), Obstacle> {
         let founder = Arc::new(Founder::new(self.below(u64::MAX)));
-        self.listeners
-            .lock()
-            .insert(address.to_owned(), Listener::New(founder.clone()));
-        let seeds: Vec<_> = seeds
-            .iter()
-            .map(|seed| (seed.clone(), Link(self.clone(), seed.clone())))
-            .collect();
+        self.listeners.lock().insert(address.to_owned(), Listener::New(founder.clone()));
+        let seeds: Vec<_> =
+            seeds.iter().map(|seed| (seed.clone(), Link(self.clone(), seed.clone()))).collect();
         self.wait_up_to(within).await;
         founder.may_begin(&seeds).await
     }
@@ -115,16 +111,10 @@ impl Net {
             admission: Arc::default(),
         };
         let introductions = Introductions::new(own, folder.peers, process.clone());
-        self.listeners.lock().insert(
-            address.to_owned(),
-            Listener::Member(process.clone(), introductions.clone()),
-        );
-        let search = Search {
-            introductions,
-            seeds,
-            bootstraps: true,
-            catalog: Default::default(),
-        };
+        self.listeners
+            .lock()
+            .insert(address.to_owned(), Listener::Member(process.clone(), introductions.clone()));
+        let search = Search { introductions, seeds, bootstraps: true, catalog: Default::default() };
         tokio::spawn(process.clone().run(Arc::new(search)));
         process
     }
@@ -149,10 +139,7 @@ impl Connection for Link {
             net.wait_up_to(net.slowest_ms).await;
             (net.below(net.fails) > 0).then_some(answer)
         };
-        Box::pin(async {
-            call.await
-                .ok_or_else(|| Status::unavailable("no connection"))
-        })
+        Box::pin(async { call.await.ok_or_else(|| Status::unavailable("no connection")) })
     }
 }
 
@@ -208,9 +195,7 @@ impl Process {
     /// As `membership::peer_status` does.
     async fn watch_peers(&self, introductions: &Introductions) {
         loop {
-            let Folder {
-                cluster, node: me, ..
-            } = self.folder.lock().clone();
+            let Folder { cluster, node: me, .. } = self.folder.lock().clone();
             for (node, listed) in self.nodes() {
                 let Some(listed) = listed.filter(|_| node != me) else {
                     continue;

@@ -36,10 +36,7 @@ pub enum ObjectTypeError {
     Several(Vec<ObjectType>),
     /// No object has the type that was named.
     #[error("no object has the type {name:?}; the types are {}", listed(.types))]
-    Unknown {
-        name: String,
-        types: Vec<ObjectType>,
-    },
+    Unknown { name: String, types: Vec<ObjectType> },
 }
 
 fn listed(types: &[ObjectType]) -> String {
@@ -59,11 +56,7 @@ impl Objects {
             match part {
                 Part::Object { id, kind, line } => objects.add(&id, kind, line)?,
                 Part::Declared { event, name, kind } if kind != Kind::Text => {
-                    objects
-                        .declared
-                        .entry(event)
-                        .or_default()
-                        .insert(name, kind);
+                    objects.declared.entry(event).or_default().insert(name, kind);
                 }
                 Part::Declared { .. } | Part::Event(_) => {}
             }
@@ -120,10 +113,7 @@ impl Objects {
             Entry::Vacant(entry) => *entry.insert(number),
         };
         if known.is_none() {
-            self.types.push(ObjectType {
-                name: kind,
-                objects: 0,
-            });
+            self.types.push(ObjectType { name: kind, objects: 0 });
         }
         self.types[place].objects += 1;
         Ok(())

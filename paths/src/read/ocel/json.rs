@@ -92,20 +92,12 @@ pub(super) fn is_ocel(begin: &[u8]) -> bool {
 
 fn is_part(key: &str) -> bool {
     let key = key.strip_prefix("ocel:").unwrap_or(key);
-    matches!(
-        key,
-        "objectTypes" | "eventTypes" | "objects" | "events" | "global-log"
-    )
+    matches!(key, "objectTypes" | "eventTypes" | "objects" | "events" | "global-log")
 }
 
 impl<R: BufRead> JsonParts<R> {
     pub fn new(reader: R, wanted: Wanted) -> JsonParts<R> {
-        JsonParts {
-            values: Values::new(reader),
-            wanted,
-            list: None,
-            declared: VecDeque::new(),
-        }
+        JsonParts { values: Values::new(reader), wanted, list: None, declared: VecDeque::new() }
     }
 
     pub fn next(&mut self) -> Result<Option<Part>, Error> {
@@ -198,8 +190,7 @@ fn event_part(line: u64, event: EventValue<'_>) -> Result<EventPart, Error> {
     };
     for attribute in event.attributes.into_iter().flatten() {
         let (text, kind) = attribute.value.map(text_of).unwrap_or_default();
-        part.attributes
-            .push(Attribute::new(attribute.name, kind, text), line)?;
+        part.attributes.push(Attribute::new(attribute.name, kind, text), line)?;
     }
     let objects = event.relationships.into_iter().flatten();
     part.objects = objects.map(|one| text_of(one.object).0).collect();

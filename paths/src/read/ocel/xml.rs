@@ -54,12 +54,7 @@ pub(super) fn is_ocel(begin: &[u8]) -> bool {
 
 impl<R: BufRead> XmlParts<R> {
     pub fn new(markup: Markup<R>, wanted: Wanted) -> XmlParts<R> {
-        XmlParts {
-            markup,
-            wanted,
-            list: List::Other,
-            event: String::new(),
-        }
+        XmlParts { markup, wanted, list: List::Other, event: String::new() }
     }
 
     pub fn next(&mut self) -> Result<Option<Part>, Error> {
@@ -157,11 +152,5 @@ impl<R: BufRead> XmlParts<R> {
 fn begun(tag: &Tag<'_>) -> Result<EventPart, Error> {
     let texts = tag.values(["id", "type", "time"])?;
     let [id, kind, time] = texts.map(Option::unwrap_or_default);
-    Ok(EventPart {
-        line: tag.line,
-        id,
-        kind,
-        time,
-        ..EventPart::default()
-    })
+    Ok(EventPart { line: tag.line, id, kind, time, ..EventPart::default() })
 }

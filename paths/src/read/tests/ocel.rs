@@ -108,23 +108,11 @@ fn an_event_counts_once_in_each_case_whose_object_it_names() {
 fn what_is_no_log_or_not_all_of_it_is_named_with_its_line() {
     let long = format!("{{\"events\": [\n\"{}", "long ".repeat(4 << 20));
     let cases = [
-        (
-            "",
-            "line 1: the file is empty, expected an event log in OCEL",
-        ),
-        (
-            "\nid,time",
-            "line 2: expected an event log in OCEL, which starts with { or <",
-        ),
-        (
-            "{\"events\": [\n{\"id\": \"e1\"",
-            "line 2: the file ends unexpectedly",
-        ),
+        ("", "line 1: the file is empty, expected an event log in OCEL"),
+        ("\nid,time", "line 2: expected an event log in OCEL, which starts with { or <"),
+        ("{\"events\": [\n{\"id\": \"e1\"", "line 2: the file ends unexpectedly"),
         ("{\n\"events\": {}}", "line 2: expected a list for events"),
-        (
-            "{\n\"ocel:events\": {}}",
-            "line 2: the file is OCEL 1.0, expected OCEL 2.0",
-        ),
+        ("{\n\"ocel:events\": {}}", "line 2: the file is OCEL 1.0, expected OCEL 2.0"),
         (
             "{\"objects\": [\n{\"id\": \"o1\"}]}",
             "line 2: the object cannot be read: missing field `type`",
@@ -134,23 +122,11 @@ fn what_is_no_log_or_not_all_of_it_is_named_with_its_line() {
             "{\"objects\": [{\"id\": \"o\", \"type\": \"a\"},\n{\"id\": \"o\", \"type\": \"b\"}]}",
             "line 2: the object \"o\" has two types, \"a\" and \"b\"",
         ),
-        (
-            "{\"objects\": []}",
-            "the file has no objects, so no event belongs to a case",
-        ),
+        ("{\"objects\": []}", "the file has no objects, so no event belongs to a case"),
         ("<log>\n<events>", "line 2: the file ends inside an element"),
-        (
-            "<log>\n<trace/></log>",
-            "line 2: expected an OCEL file but found XES",
-        ),
-        (
-            "<log>\n<global/></log>",
-            "line 2: the file is OCEL 1.0 or XES, expected OCEL 2.0",
-        ),
-        (
-            "\n<html/>",
-            "line 2: not a valid OCEL file: found <html>, expected <log>",
-        ),
+        ("<log>\n<trace/></log>", "line 2: expected an OCEL file but found XES"),
+        ("<log>\n<global/></log>", "line 2: the file is OCEL 1.0 or XES, expected OCEL 2.0"),
+        ("\n<html/>", "line 2: not a valid OCEL file: found <html>, expected <log>"),
         (&long, "line 2: the file ends unexpectedly"),
     ];
     for (log, expected) in cases {
@@ -160,9 +136,7 @@ fn what_is_no_log_or_not_all_of_it_is_named_with_its_line() {
     }
     let mut objects = Objects::default();
     assert_eq!(objects.choose(None), Err(ObjectTypeError::None));
-    let error = Ocel::new(long.as_bytes(), objects)
-        .next_event()
-        .expect_err("it is too long");
+    let error = Ocel::new(long.as_bytes(), objects).next_event().expect_err("it is too long");
     assert_eq!(error.to_string(), "line 2: a value is larger than 16 MiB");
     for other in [
         "",
@@ -179,8 +153,7 @@ fn what_is_no_log_or_not_all_of_it_is_named_with_its_line() {
 fn an_oversized_xml_value_is_refused_before_its_end() {
     let value = format!("{}&amp;", "x".repeat(1 << 20)).repeat(17);
     let log = format!("<log><events><event><attributes><attribute name=\"note\">{value}");
-    let error = Ocel::new(log.as_bytes(), Objects::default())
-        .next_event()
-        .expect_err("it is too long");
+    let error =
+        Ocel::new(log.as_bytes(), Objects::default()).next_event().expect_err("it is too long");
     assert_eq!(error.to_string(), "line 1: its attributes exceed 16 MiB");
 }

@@ -66,13 +66,5 @@ pub(super) fn report(
         bins.drain(..bins.iter().position(is_used).unwrap_or_default());
     }
     let [p25, median, p75, p90, p95] = [25, 50, 75, 90, 95].map(|p| quantile(durations, p));
-    Ok(Some(TimeToConvert {
-        n: durations.len() as u64,
-        p25,
-        median,
-        p75,
-        p90,
-        p95,
-        bins,
-    }))
+    Ok(Some(TimeToConvert { n: durations.len() as u64, p25, median, p75, p90, p95, bins }))
 }

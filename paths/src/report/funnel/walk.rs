@@ -53,12 +53,7 @@ impl Walker {
                  use null for a step without a limit"
             ));
         }
-        if asked
-            .step_windows_s
-            .iter()
-            .flatten()
-            .any(|seconds| *seconds < 0.0)
-        {
+        if asked.step_windows_s.iter().flatten().any(|seconds| *seconds < 0.0) {
             return invalid("`step_windows_s` cannot be negative".to_owned());
         }
         let has_conditions = asked.steps.iter().any(|step| !step.where_.is_empty());
@@ -70,9 +65,7 @@ impl Walker {
             ));
         }
         if matches!(asked.split_at, SplitAt::Step(step) if step > count) {
-            return invalid(format!(
-                "`split_at` is beyond the last step, which is {count}"
-            ));
+            return invalid(format!("`split_at` is beyond the last step, which is {count}"));
         }
         if asked.split_at != SplitAt::First && !matches!(asked.by, None | Some(By::Property(_))) {
             return invalid("`split_at` needs a property in `by`, such as event.source".to_owned());
@@ -113,19 +106,11 @@ impl Walker {
     }
 
     fn is_entry(&self, case: &Case<'_>, at: usize) -> bool {
-        !case.is_merged()
-            && self
-                .steps
-                .first()
-                .is_some_and(|first| first.contains(case, at))
+        !case.is_merged() && self.steps.first().is_some_and(|first| first.contains(case, at))
     }
 
     fn matches(&self, case: &Case<'_>, step: usize, at: usize) -> bool {
-        if step == 0 {
-            self.starts[at]
-        } else {
-            self.steps[step].contains(case, at)
-        }
+        if step == 0 { self.starts[at] } else { self.steps[step].contains(case, at) }
     }
 
     /// The positions of the events that match the steps, as far as the case got from the entries that `counts` accepts.
@@ -189,9 +174,7 @@ impl Walker {
         for first in (0..length).filter(|at| self.starts[*at]) {
             places[0] = first;
             let mut depth = 1;
-            let end = self
-                .window
-                .map(|window| case.times[first].saturating_add(window));
+            let end = self.window.map(|window| case.times[first].saturating_add(window));
             while depth < steps.len() {
                 let from = places[depth].max(places[depth - 1] + 1);
                 let Some(found) = (from..length).find(|at| matches(depth, *at)) else {
@@ -269,10 +252,7 @@ impl Walker {
                 at = next(events, at).unwrap_or(at);
                 self.best.push(at);
             }
-            if self
-                .window
-                .is_none_or(|window| case.times[at] - case.times[start] <= window)
-            {
+            if self.window.is_none_or(|window| case.times[at] - case.times[start] <= window) {
                 break;
             }
         }
@@ -299,9 +279,7 @@ impl Walker {
 
     /// Finds the first of the longest runs of consecutive events that match.
     fn consecutive(&mut self, case: &Case<'_>) {
-        let longest = self
-            .moves(case, 0)
-            .min_by_key(|at| Reverse(self.run(case, *at).count()));
+        let longest = self.moves(case, 0).min_by_key(|at| Reverse(self.run(case, *at).count()));
         let mut best = std::mem::take(&mut self.best);
         best.extend(self.run(case, longest.unwrap_or_default()));
         self.best = best;

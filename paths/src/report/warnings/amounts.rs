@@ -19,13 +19,8 @@ pub(super) fn warnings(
     let query = parts.whole().query;
     let mut found = Vec::new();
     let name = query.measure.as_deref().unwrap_or_default();
-    let pivot = query
-        .pivot
-        .as_ref()
-        .map(|_| ("pivot", query.pivot_counting()));
-    let sums = pivot
-        .into_iter()
-        .chain([("totals", query.totals_counting())]);
+    let pivot = query.pivot.as_ref().map(|_| ("pivot", query.pivot_counting()));
+    let sums = pivot.into_iter().chain([("totals", query.totals_counting())]);
     for (report, counting) in
         sums.filter(|(report, _)| query.measure.is_some() && is_wanted(report))
     {
@@ -43,9 +38,8 @@ pub(super) fn warnings(
             if counter.path_amount(case).and_then(Amount::number).is_some() {
                 summed.extend(counter.events(case).next().map(|_| case.times.len() - 1));
             }
-            counter.each_amount(case, |one, amount| {
-                summed.extend(amount.number().map(|_| one.event))
-            });
+            counter
+                .each_amount(case, |one, amount| summed.extend(amount.number().map(|_| one.event)));
         }));
     }
     if has_attribution {
@@ -168,13 +162,7 @@ fn of_paths(scope: Scope<'_>, counter: &Counter, measure: &Measure, name: &str) 
 fn of_conversions(scope: Scope<'_>, name: &str) -> Result<Vec<Warning>, ReportError> {
     let asked = scope.query.attribution.clone().unwrap_or_default();
     let channels = Channels::new(scope, &asked)?;
-    let Some(
-        channels @ Channels {
-            measure: Some(measure),
-            ..
-        },
-    ) = &channels
-    else {
+    let Some(channels @ Channels { measure: Some(measure), .. }) = &channels else {
         return Ok(Vec::new());
     };
     let mut audit = Audit::default();
@@ -207,9 +195,7 @@ fn other_currencies(
         return None;
     }
     let fields = query.currency_fields().into_iter();
-    let columns: Vec<usize> = fields
-        .filter_map(|field| log.variable(&field.key()))
-        .collect();
+    let columns: Vec<usize> = fields.filter_map(|field| log.variable(&field.key())).collect();
     let texts: Vec<&str> = log.values().collect();
     let (mut summed, mut others) = (Vec::new(), BTreeSet::<&str>::new());
     scope.each(|case| {

@@ -33,31 +33,28 @@ pub(super) fn warnings(log: &Log, query: &Query) -> Vec<Warning> {
         });
     }
     let (carriers, expected) = (carriers(log, &readers), expected(log, query));
-    let found = used
-        .iter()
-        .enumerate()
-        .filter_map(|(at, (property, in_filter))| {
-            let name = property.key();
-            if has_newest[at] || carriers[at].contains(&true) {
-                let mut reads = expected.iter().filter(|one| one.property == property);
-                let message = reads.find_map(|one| one.problem(log, &carriers[at]));
-                let message = message.filter(|_| readers[at].is_per_event())?;
-                return Some(Warning::new("missing_property", message).about(&name, *in_filter));
+    let found = used.iter().enumerate().filter_map(|(at, (property, in_filter))| {
+        let name = property.key();
+        if has_newest[at] || carriers[at].contains(&true) {
+            let mut reads = expected.iter().filter(|one| one.property == property);
+            let message = reads.find_map(|one| one.problem(log, &carriers[at]));
+            let message = message.filter(|_| readers[at].is_per_event())?;
+            return Some(Warning::new("missing_property", message).about(&name, *in_filter));
+        }
+        let message = match (property, readers[at]) {
+            (Property::Event(_), _) => {
+                format!("no event in this report has the property {name}; check its name")
             }
-            let message = match (property, readers[at]) {
-                (Property::Event(_), _) => {
-                    format!("no event in this report has the property {name}; check its name")
-                }
-                (Property::Variable(_), Reader::Unknown) => {
-                    format!("there is no variable called {name:?}; define it in `variables`")
-                }
-                (Property::Variable(_), _) => {
-                    format!("no path has a value for the variable {name:?}; check its expression")
-                }
-                _ => format!("no customer has the property {name}; check its name"),
-            };
-            Some(Warning::new("unknown_variable", message).about(&name, *in_filter))
-        });
+            (Property::Variable(_), Reader::Unknown) => {
+                format!("there is no variable called {name:?}; define it in `variables`")
+            }
+            (Property::Variable(_), _) => {
+                format!("no path has a value for the variable {name:?}; check its expression")
+            }
+            _ => format!("no customer has the property {name}; check its name"),
+        };
+        Some(Warning::new("unknown_variable", message).about(&name, *in_filter))
+    });
     found.collect()
 }
 
@@ -74,9 +71,7 @@ struct Expected<'a> {
 impl Expected<'_> {
     /// `carries` says whether each activity ever has the property.
     fn problem(&self, log: &Log, carries: &[bool]) -> Option<String> {
-        let Expected {
-            property, event, ..
-        } = self;
+        let Expected { property, event, .. } = self;
         let read = (0..)
             .zip(&self.activities)
             .filter(|(at, is_read)| **is_read && ![log.start(), log.end()].contains(at));

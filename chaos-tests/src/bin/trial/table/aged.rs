@@ -37,11 +37,7 @@ pub(super) async fn run(args: &Args, page: &mut Page) -> Result<()> {
     let builds = args.builds().into_iter().zip(["this", "other"]);
     let workspaces = try_join_all(builds.map(|(setup, name)| {
         let folder = root.join(format!("{name}-{}-{}", args.customers, setup.shards));
-        Workspace::open(
-            super::emails::with_relay(setup, &relay),
-            folder,
-            args.customers,
-        )
+        Workspace::open(super::emails::with_relay(setup, &relay), folder, args.customers)
     }))
     .await?;
     let mut builds: Vec<Vec<Figures>> = workspaces.iter().map(|_| Vec::new()).collect();
@@ -60,10 +56,7 @@ pub(super) async fn run(args: &Args, page: &mut Page) -> Result<()> {
 
 async fn round(args: &Args, workspace: &Workspace) -> Result<Figures> {
     let (mut figures, mut server) = (Figures::default(), workspace.copy()?);
-    let what = format!(
-        "An aged workspace with {} customers: seconds to start",
-        args.customers
-    );
+    let what = format!("An aged workspace with {} customers: seconds to start", args.customers);
     figures.add(&what, server.again().await?.as_secs_f64());
     tokio::time::sleep(Duration::from_secs(args.idle)).await;
     figures.add("Evicted records", workspace::evicted(&server).await?);
@@ -83,17 +76,11 @@ async fn sustain(args: &Args, server: &Server, figures: &mut Figures) -> Result<
     let counts = send(server, traffic).await?;
     let total: f64 = counts.iter().sum();
     let rate = total / start.elapsed().as_secs_f64();
-    figures.add(
-        &format!("Mixed traffic for {} s: signals/s", args.sustain),
-        rate,
-    );
+    figures.add(&format!("Mixed traffic for {} s: signals/s", args.sustain), rate);
     // The last second is incomplete.
     let periods = counts[..counts.len().saturating_sub(1)].windows(PERIOD);
     let rates = periods.map(|period| period.iter().sum::<f64>() / PERIOD as f64);
-    figures.add(
-        &format!("The same, in the slowest {PERIOD} s"),
-        rates.fold(rate, f64::min),
-    );
+    figures.add(&format!("The same, in the slowest {PERIOD} s"), rates.fold(rate, f64::min));
     let used = cpu(server.process())? - before;
     figures.add("The same, µs of CPU per signal", used * 1e6 / total);
     Ok(())

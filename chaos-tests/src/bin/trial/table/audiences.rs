@@ -180,10 +180,9 @@ async fn sweep(server: &Server, customers: u64, page: &mut Page) -> Result<()> {
 /// Measures the CPU cost of signals with 100 audiences. The `--against` build's server has none, and provides the baseline.
 async fn signals(args: &Args, servers: &[Server], page: &mut Page) -> Result<()> {
     let active = ACTIVE.min(args.executions);
-    for (what, attribute, target) in [
-        ("touches no audience", "visits", 1.02),
-        ("touches ten audiences", "score", 1.25),
-    ] {
+    for (what, attribute, target) in
+        [("touches no audience", "visits", 1.02), ("touches ten audiences", "score", 1.25)]
+    {
         let mut costs = vec![Vec::new(); servers.len()];
         // Round 0 is an unmeasured warm-up that loads the customers.
         for round in 0..=3 * args.rounds {

@@ -10,24 +10,11 @@ use sojourn_client::{Outcome, Signal};
 
 pub(super) async fn run(args: &Args, page: &mut Page) -> Result<()> {
     for (what, times) in [
-        (
-            "after 10000 signals of a customer, as a multiple of that after 10",
-            history(args).await?,
-        ),
-        (
-            "with 1000 journeys, as a multiple of that with one",
-            journeys(args).await?,
-        ),
-        (
-            "with 500 stages, as a multiple of that with 5",
-            stages(args).await?,
-        ),
+        ("after 10000 signals of a customer, as a multiple of that after 10", history(args).await?),
+        ("with 1000 journeys, as a multiple of that with one", journeys(args).await?),
+        ("with 500 stages, as a multiple of that with 5", stages(args).await?),
     ] {
-        page.row(
-            &format!("CPU per signal {what}"),
-            &[times],
-            Target::AtMost(1.2),
-        )?;
+        page.row(&format!("CPU per signal {what}"), &[times], Target::AtMost(1.2))?;
     }
     Ok(())
 }
@@ -38,14 +25,9 @@ async fn of_one(server: &Server, numbers: std::ops::Range<u32>) -> Result<f64> {
     let (before, count) = (cpu(server.process())?, numbers.len());
     let mut pending = Vec::with_capacity(count);
     for number in numbers {
-        let kind = if number == 0 {
-            "bench.start"
-        } else {
-            "bench.tick"
-        };
-        let signal = Signal::with_id(kind, number.to_string())
-            .source("trial")
-            .customer("bench_id", "one");
+        let kind = if number == 0 { "bench.start" } else { "bench.tick" };
+        let signal =
+            Signal::with_id(kind, number.to_string()).source("trial").customer("bench_id", "one");
         pending.push(client.enqueue(signal).await?);
     }
     for answer in pending {
@@ -93,11 +75,7 @@ async fn stages(args: &Args) -> Result<f64> {
     let mut costs = Vec::new();
     for count in [5, 500] {
         let subject = Subject::plain(1, args.cluster.setup()).await?;
-        subject
-            .cluster
-            .client()?
-            .publish(&ring(count), "trial")
-            .await?;
+        subject.cluster.client()?.publish(&ring(count), "trial").await?;
         costs.push(subject.round(args.seconds, STREAMED).await?.cpu);
     }
     Ok(costs[1] / costs[0])

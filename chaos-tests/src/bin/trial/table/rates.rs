@@ -11,11 +11,7 @@ const SERIAL: &str = "--in-flight 1 --customers 1 --no-echo";
 pub(super) async fn signals(args: &Args, nodes: usize, page: &mut Page) -> Result<()> {
     let subjects = Subject::all(args, nodes).await?;
     for (what, flags, target) in [
-        (
-            "streamed, 256 in flight",
-            STREAMED,
-            Target::RatioAtMost(0.85),
-        ),
+        ("streamed, 256 in flight", STREAMED, Target::RatioAtMost(0.85)),
         ("unary, 256 in flight", UNARY, Target::None),
         ("one signal at a time", SERIAL, Target::None),
     ] {

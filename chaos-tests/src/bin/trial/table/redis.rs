@@ -13,9 +13,7 @@ use tokio::process::Command;
 /// The median rate of `SET` from 64 connections, or `None` if Redis is not installed.
 pub(super) async fn writes_per_second(rounds: u32) -> Result<Option<f64>> {
     let folder = tempfile::tempdir()?;
-    let address = TcpListener::bind(Addresses::free().grpc)
-        .await?
-        .local_addr()?;
+    let address = TcpListener::bind(Addresses::free().grpc).await?.local_addr()?;
     let (host, port) = (address.ip().to_string(), address.port().to_string());
     let started = Command::new("redis-server")
         .args(["--bind", &host, "--port", &port, "--save", ""])
@@ -38,9 +36,7 @@ pub(super) async fn writes_per_second(rounds: u32) -> Result<Option<f64>> {
         benchmark.args(["-h", &host, "-p", &port]);
         benchmark.args("-t set -c 64 -d 200 -r 10000 -n 100000 --csv".split(' '));
         let output = String::from_utf8(benchmark.output().await?.stdout)?;
-        let row = output
-            .lines()
-            .find_map(|line| line.strip_prefix(r#""SET",""#));
+        let row = output.lines().find_map(|line| line.strip_prefix(r#""SET",""#));
         let rate = row.and_then(|row| row.split('"').next()?.parse::<f64>().ok());
         rates.push(rate.with_context(|| format!("redis-benchmark printed no rate: {output}"))?);
     }

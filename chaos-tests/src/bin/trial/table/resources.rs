@@ -85,11 +85,7 @@ pub(super) async fn failover(args: &Args, page: &mut Page) -> Result<()> {
     let (mut middle, mut worst) = (Vec::new(), Vec::new());
     for setup in args.builds() {
         let killed = gaps::open_loop(args.kills, setup).await?;
-        ensure!(
-            killed.failed == 0,
-            "{} signals got no response",
-            killed.failed
-        );
+        ensure!(killed.failed == 0, "{} signals got no response", killed.failed);
         middle.push(killed.gap.0.as_secs_f64());
         worst.push(killed.gap.1.as_secs_f64());
     }

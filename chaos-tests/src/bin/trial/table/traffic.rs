@@ -37,10 +37,7 @@ pub(super) async fn cold(args: &Args, page: &mut Page) -> Result<()> {
         Ok([cold.cpu, cold.cpu / warm.cpu])
     };
     let [costs, times] = args.alternate(job).await?;
-    let what = format!(
-        "Streamed to {} customers: µs of CPU per signal",
-        args.executions
-    );
+    let what = format!("Streamed to {} customers: µs of CPU per signal", args.executions);
     page.row(&what, &costs, Target::None)?;
     let what = "The same, as a multiple of the cost with 10000";
     page.row(what, &times, Target::None)
@@ -76,11 +73,7 @@ pub(super) async fn timers(args: &Args, nodes: usize, page: &mut Page) -> Result
     page.row("The same, timers/s", &rate, Target::None)?;
     let what = "The same, p50 of signals meanwhile, as a multiple of its usual value";
     page.row(what, &p50, Target::AtMost(2.0))?;
-    page.row(
-        "The same, p99 of signals meanwhile in ms",
-        &p99,
-        Target::None,
-    )
+    page.row("The same, p99 of signals meanwhile in ms", &p99, Target::None)
 }
 
 pub(super) async fn links(args: &Args, page: &mut Page) -> Result<()> {
@@ -94,9 +87,7 @@ pub(super) async fn links(args: &Args, page: &mut Page) -> Result<()> {
     let [other @ .., (_, plain), (_, key), (_, link), (_, token)] = measured.as_slice() else {
         bail!("a configuration is missing");
     };
-    let builds = [plain]
-        .into_iter()
-        .chain(other.iter().map(|(_, costs)| costs));
+    let builds = [plain].into_iter().chain(other.iter().map(|(_, costs)| costs));
     let costs: Vec<f64> = builds.map(|costs| median(costs.iter().copied())).collect();
     let what = "Unary, without linking or a token: µs of CPU per signal";
     page.row(what, &costs, Target::None)?;
@@ -106,11 +97,7 @@ pub(super) async fn links(args: &Args, page: &mut Page) -> Result<()> {
         ("a token", token, Target::None),
     ] {
         let times = median(costs.iter().zip(plain).map(|(cost, plain)| cost / plain));
-        page.row(
-            &format!("With {what}, as a multiple of that"),
-            &[times],
-            target,
-        )?;
+        page.row(&format!("With {what}, as a multiple of that"), &[times], target)?;
     }
     Ok(())
 }

@@ -117,9 +117,7 @@ impl Simulation {
             let ShardSummary { computed, .. } = summary(&shard.context, WORKSPACE);
             if Some(computed) < newest {
                 let number = shard.number;
-                left.push(format!(
-                    "shard {number} has computed audiences only up to {computed}"
-                ));
+                left.push(format!("shard {number} has computed audiences only up to {computed}"));
             }
             let found = records(&shard).map_err(|error| left.push(error.to_string()));
             for (_, record) in found.unwrap_or_default() {
@@ -186,10 +184,7 @@ impl Simulation {
         let last = |definition: &Definition| {
             let saved = state.audiences.get(WORKSPACE, definition.name)?;
             let mut conditions = definition.conditions.iter();
-            Some((
-                *definition,
-                *conditions.find(|c| text(definition, **c) == saved.text)?,
-            ))
+            Some((*definition, *conditions.find(|c| text(definition, **c) == saved.text)?))
         };
         Ok(Observed {
             audiences: DEFINITIONS.iter().filter_map(last).collect(),

@@ -82,9 +82,8 @@ impl Exchange {
     pub fn take_due(&self, now: u64) -> Vec<Request> {
         self.callers.lock().retain_mut(|caller| caller());
         let mut transit = self.transit.lock();
-        let (due, later) = std::mem::take(&mut transit.1)
-            .into_iter()
-            .partition(|request| request.due <= now);
+        let (due, later) =
+            std::mem::take(&mut transit.1).into_iter().partition(|request| request.due <= now);
         *transit = (now, later);
         due
     }
@@ -99,8 +98,7 @@ impl Exchange {
         T: Send + 'static,
         F: Future<Output = Option<T>> + Send + 'static,
     {
-        self.call(group, false, Instant::now() + PATIENCE, handle)
-            .await
+        self.call(group, false, Instant::now() + PATIENCE, handle).await
     }
 
     /// Like [`Exchange::call_once`], but if `may_repeat` is set, the request may also be lost or delivered twice.

@@ -17,19 +17,11 @@ const MARKER: &str = "confidential";
 
 /// Runs a command, or a JSON request written as `POST service/method BODY`, and returns its output or error.
 async fn perform(server: &Server, token: &str, line: &str) -> Result<Result<String, String>> {
-    if let Some((path, body)) = line
-        .strip_prefix("POST ")
-        .and_then(|rest| rest.split_once(' '))
-    {
-        let (request, headers) = (
-            format!("POST /api/v1/{path}"),
-            [("content-type", "application/json")],
-        );
+    if let Some((path, body)) = line.strip_prefix("POST ").and_then(|rest| rest.split_once(' ')) {
+        let (request, headers) =
+            (format!("POST /api/v1/{path}"), [("content-type", "application/json")]);
         let (status, text) = guarded::http(server, &request, token, &headers, body).await?;
-        let body = text
-            .split_once("\r\n\r\n")
-            .map_or("", |(_, body)| body)
-            .to_owned();
+        let body = text.split_once("\r\n\r\n").map_or("", |(_, body)| body).to_owned();
         return Ok(if status == 200 { Ok(body) } else { Err(body) });
     }
     let args: Vec<_> = line.split(' ').chain(["--json"]).collect();
@@ -51,10 +43,7 @@ async fn every_change_leaves_an_audit_row_without_secrets_or_identifiers() -> Re
     let admin = guarded::connect(&server.url(), &guarded.root)?;
     let mut values = BTreeMap::from([
         ("{dir}".to_owned(), DIRECTORY.to_owned()),
-        (
-            "{scratch}".to_owned(),
-            server.scratch().display().to_string(),
-        ),
+        ("{scratch}".to_owned(), server.scratch().display().to_string()),
         ("{token}".to_owned(), guarded.root.clone()),
         ("{secret_root}".to_owned(), guarded.root.clone()),
     ]);
@@ -68,9 +57,8 @@ async fn every_change_leaves_an_audit_row_without_secrets_or_identifiers() -> Re
             continue;
         }
         let (line, capture) = line.split_once(" > ").unwrap_or((line, ""));
-        let line = values.iter().fold(line.to_owned(), |line, (name, value)| {
-            line.replace(name, value)
-        });
+        let line =
+            values.iter().fold(line.to_owned(), |line, (name, value)| line.replace(name, value));
         let token = values["{token}"].clone();
         if operation == "token" {
             values.insert("{token}".to_owned(), line);
@@ -79,18 +67,11 @@ async fn every_change_leaves_an_audit_row_without_secrets_or_identifiers() -> Re
         let (name, pointer) = capture.split_once('=').unwrap_or_default();
         let captured = until(&line, WHOLE, async || {
             let output = perform(server, &token, &line).await?;
-            ensure!(
-                output.is_ok() != (operation == "fails"),
-                "{line}: {output:?}"
-            );
+            ensure!(output.is_ok() != (operation == "fails"), "{line}: {output:?}");
             let json: Value = serde_json::from_str(&output.unwrap_or_default()).unwrap_or_default();
-            let found = json
-                .pointer(pointer)
-                .map(|v| v.as_str().map_or(v.to_string(), str::to_owned));
-            ensure!(
-                found.is_some() || operation == "wait",
-                "{line}: no {pointer} in {json}"
-            );
+            let found =
+                json.pointer(pointer).map(|v| v.as_str().map_or(v.to_string(), str::to_owned));
+            ensure!(found.is_some() || operation == "wait", "{line}: no {pointer} in {json}");
             Ok(found)
         });
         let captured = captured.await?;
@@ -105,35 +86,23 @@ async fn every_change_leaves_an_audit_row_without_secrets_or_identifiers() -> Re
     }
 
     // Reading the audit trail makes a node flush its buffered rows.
-    rows(
-        &guarded::connect(&guarded.server().url(), &guarded.root)?,
-        "*",
-        "",
-    )
-    .await?;
+    rows(&guarded::connect(&guarded.server().url(), &guarded.root)?, "*", "").await?;
     let all = rows(&admin, "*", "").await?;
     let mut missing = Vec::new();
     for (operation, count) in &expected {
-        let found = all
-            .iter()
-            .filter(|row| row.operation == *operation && row.outcome == "ok");
+        let found = all.iter().filter(|row| row.operation == *operation && row.outcome == "ok");
         if found.filter(|row| row.principal != 0).count() < *count {
             missing.push(operation);
         }
     }
     ensure!(missing.is_empty(), "too few rows for {missing:?}");
-    let failed_login = all
-        .iter()
-        .any(|row| row.operation == "People.Login" && row.outcome == "unauthenticated");
+    let failed_login =
+        all.iter().any(|row| row.operation == "People.Login" && row.outcome == "unauthenticated");
     ensure!(failed_login, "the failed login has no row");
 
     let names = sojourn_proto::rpc::PATHS.iter();
     let names = names.map(|path| path.replace("/sojourn.v1.", "").replace('/', "."));
-    let is_read = |name: &str| {
-        [".Get", ".List", ".Watch"]
-            .iter()
-            .any(|verb| name.contains(verb))
-    };
+    let is_read = |name: &str| [".Get", ".List", ".Watch"].iter().any(|verb| name.contains(verb));
     let forgotten: Vec<_> = names
         .filter(|name| {
             !is_read(name)
@@ -143,19 +112,11 @@ async fn every_change_leaves_an_audit_row_without_secrets_or_identifiers() -> Re
         .collect();
     ensure!(forgotten.is_empty(), "add {forgotten:?} to operations.txt");
 
-    let secrets = values
-        .iter()
-        .filter(|(name, _)| name.starts_with("{secret"));
-    let secrets: Vec<&str> = secrets
-        .map(|(_, value)| value.as_str())
-        .chain([MARKER])
-        .collect();
+    let secrets = values.iter().filter(|(name, _)| name.starts_with("{secret"));
+    let secrets: Vec<&str> = secrets.map(|(_, value)| value.as_str()).chain([MARKER]).collect();
     for row in &all {
         let stored = sojourn_proto::audit::hashed_text(row);
-        ensure!(
-            !secrets.iter().any(|secret| stored.contains(secret)),
-            "{row:#?}"
-        );
+        ensure!(!secrets.iter().any(|secret| stored.contains(secret)), "{row:#?}");
     }
     Ok(())
 }

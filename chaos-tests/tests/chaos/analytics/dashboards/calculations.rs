@@ -128,24 +128,14 @@ fn check_days(
 ) {
     let days = current.start().series(1.day());
     let days: Vec<Date> = days.take_while(|day| current.contains(day)).collect();
-    assert_eq!(
-        card.rows.len(),
-        days.len() + 1,
-        "{current:?}: {}",
-        card.error
-    );
+    assert_eq!(card.rows.len(), days.len() + 1, "{current:?}: {}", card.error);
     for (row, day) in card.rows.iter().zip(days.iter().copied()) {
         let (heading, before) = (row.heading.clone().unwrap_or_default(), counterpart(day));
         assert_eq!(heading.label, day.to_string());
         let label = before.map(|day| day.to_string()).unwrap_or_default();
         assert_eq!(heading.previous_label, label);
         let before = before.map(|day| day..=day);
-        check(
-            &row.cells[0],
-            sales,
-            (&(day..=day), before.as_ref()),
-            |_| true,
-        );
+        check(&row.cells[0], sales, (&(day..=day), before.as_ref()), |_| true);
     }
     let total = &card.rows[days.len()].cells[0];
     check(total, sales, (current, earlier), |_| true);
@@ -168,10 +158,7 @@ async fn opened<'a>(
 }
 
 async fn run(client: &Client, text: String) -> Result<Vec<CardResult>> {
-    let request = RunDashboardRequest {
-        text,
-        ..Default::default()
-    };
+    let request = RunDashboardRequest { text, ..Default::default() };
     Ok(client.run_dashboard(request).await?.cards)
 }
 
@@ -194,12 +181,7 @@ pub(super) async fn match_the_raw_events(shop: &Shop) -> Result<()> {
     says(&cards[3].warnings.concat(), "has 2 more rows")?;
     let leap = |year| date(year, 2, 27)..=date(year, 3, 2);
     let last_year = |day: Date| Date::new(2023, day.month(), day.day()).ok();
-    check_days(
-        &cards[4],
-        sales,
-        (&leap(2024), Some(&leap(2023))),
-        last_year,
-    );
+    check_days(&cards[4], sales, (&leap(2024), Some(&leap(2023))), last_year);
     let ever = date(2023, 2, 26)..=date(2024, 4, 1);
     let all = &cards[5].rows.last().context("no rows")?.cells[0];
     check(all, sales, (&ever, None), |_| true);
@@ -236,10 +218,9 @@ pub(super) async fn match_the_raw_events(shop: &Shop) -> Result<()> {
         let sales = sales.filter(|sale| sale.plan == plan && sale.is_refund == is_refund);
         BTreeSet::from_iter(sales.map(|sale| sale.who.as_str()))
     };
-    for (cell, config, days) in [
-        (cell, &refunded.config, march),
-        (previous, &refunded.previous_config, february),
-    ] {
+    for (cell, config, days) in
+        [(cell, &refunded.config, march), (previous, &refunded.previous_config, february)]
+    {
         let found = opened(client, sales, &cell.terms[1], config).await?;
         assert_eq!(found, customers(days, "pro", true));
     }
@@ -264,15 +245,8 @@ pub(super) async fn match_the_raw_events(shop: &Shop) -> Result<()> {
     let [now, _, _, buyers] = in_month(march).map(Option::unwrap_or_default);
     assert_eq!(rows(&cards[7]), [format!("All: {buyers} buyers")]);
     assert_eq!(cards[7].comparison, None);
-    for (card, why) in [
-        (5, "has no start"),
-        (8, "already successive periods"),
-        (10, "more time"),
-    ] {
-        says(
-            &cards[card].comparison.clone().unwrap_or_default().text,
-            why,
-        )?;
+    for (card, why) in [(5, "has no start"), (8, "already successive periods"), (10, "more time")] {
+        says(&cards[card].comparison.clone().unwrap_or_default().text, why)?;
     }
 
     let then = in_month(february)[0].unwrap_or_default();
@@ -284,8 +258,7 @@ pub(super) async fn match_the_raw_events(shop: &Shop) -> Result<()> {
     let cell = &printed["cards"][0]["rows"][0]["cells"][0];
     assert_eq!(cell["previous"]["text"], format!("€{then:.2}"));
     assert_eq!(cell["terms"][2]["value"], buyers);
-    shop.run(&["dashboard", "send", "till", "--to", "till@example.org"])
-        .await?;
+    shop.run(&["dashboard", "send", "till", "--to", "till@example.org"]).await?;
     let got = shop.relay.got();
     for part in ["text/plain", "text/html"] {
         let body = got.last().context("no email")?.part(part);
@@ -326,10 +299,9 @@ async fn saving_them_needs_feature_level_9() -> Result<()> {
         let refusal = client.put_dashboard(&text, None, "test").await.err();
         says(&refusal.context(keys)?.to_string(), "feature level 9")?;
     }
-    for keys in [
-        "exclude: []",
-        "cards: [{ title: T, type: number, filter: { vars: { a: { not: b } } } }]",
-    ] {
+    for keys in
+        ["exclude: []", "cards: [{ title: T, type: number, filter: { vars: { a: { not: b } } } }]"]
+    {
         let text = format!("dashboard: a\n{keys}");
         let refusal = client.put_dashboard(&text, None, "test").await.err();
         says(&refusal.context(keys)?.to_string(), "feature level 10")?;

@@ -167,23 +167,9 @@ pub(super) async fn are_those_of_each_event(shop: &Shop) -> Result<()> {
         &["2021-02: 75", "2021-03: 40", "All: 95"],
         &["2021-01: 1", "2021-02: 2", "2021-03: 1", "All: 2"],
         &["All: 1"],
-        &[
-            "ads: 3, 1, 33.3%, 2",
-            "mail: 1, 0, 0%, 1",
-            "search: 1, 1, 100%, 0",
-            "All: 5, 2, 40%, 3",
-        ],
-        &[
-            "Not set: 2, 0, 0%, 2",
-            "EUR: 2, 2, 100%, 0",
-            "JPY: 1, 1, 100%, 0",
-            "All: 5, 3, 60%, 2",
-        ],
-        &[
-            "2021-01: 1, 0%, 100%, 100%",
-            "2021-02: 1, 100%, 0%, 0%",
-            "Average: 2, 50%, 50%, 100%",
-        ],
+        &["ads: 3, 1, 33.3%, 2", "mail: 1, 0, 0%, 1", "search: 1, 1, 100%, 0", "All: 5, 2, 40%, 3"],
+        &["Not set: 2, 0, 0%, 2", "EUR: 2, 2, 100%, 0", "JPY: 1, 1, 100%, 0", "All: 5, 3, 60%, 2"],
+        &["2021-01: 1, 0%, 100%, 100%", "2021-02: 1, 100%, 0%, 0%", "Average: 2, 50%, 50%, 100%"],
         &[
             "2021-01: 2, 100%, 100%",
             "2021-02: 1, 100%, 0%",
@@ -210,10 +196,7 @@ pub(super) async fn are_those_of_each_event(shop: &Shop) -> Result<()> {
     }
     let warnings = cards[0].warnings.join("\n");
     says(&warnings, "1 event has no value")?;
-    says(
-        &warnings,
-        "1 event has a value of \"amount\" that is not a number",
-    )?;
+    says(&warnings, "1 event has a value of \"amount\" that is not a number")?;
     says(&cards[0].notes.concat(), "each event adds its own amount")?;
     says(&cards[3].notes.concat(), "present value")?;
     assert_eq!(cards[4].columns[1].label, "paid (amount at least 100)");
@@ -244,29 +227,9 @@ pub(super) async fn are_those_of_each_event(shop: &Shop) -> Result<()> {
     let printed = shop.server.commands().ends(1, &unknown).await?;
     says(&printed, "use one of Country, Source")?;
     let to = "store@example.org";
-    shop.run(&[
-        "dashboard",
-        "send",
-        "store",
-        "--to",
-        to,
-        "--filter",
-        "Country=NO",
-    ])
-    .await?;
-    let body = shop
-        .relay
-        .got()
-        .last()
-        .context("no email")?
-        .part("text/plain");
-    for words in [
-        "Country: NO",
-        "16,060",
-        "Average",
-        "1 h to 3 h",
-        "present value",
-    ] {
+    shop.run(&["dashboard", "send", "store", "--to", to, "--filter", "Country=NO"]).await?;
+    let body = shop.relay.got().last().context("no email")?.part("text/plain");
+    for words in ["Country: NO", "16,060", "Average", "1 h to 3 h", "present value"] {
         says(&body, words)?;
     }
     emails_get_the_revenue_that_followed(shop).await
@@ -303,36 +266,25 @@ async fn emails_get_the_revenue_that_followed(shop: &Shop) -> Result<()> {
     // Only Eda's second and third orders follow an email that was sent.
     let now = Timestamp::now();
     let earlier = now - SignedDuration::from_hours(1);
-    for (who, time, amount) in [
-        ("eda", earlier, 1),
-        ("eda", now, 20),
-        ("eda", now, 300),
-        ("lost", now, 4_000),
-    ] {
+    for (who, time, amount) in
+        [("eda", earlier, 1), ("eda", now, 20), ("eda", now, 300), ("lost", now, 4_000)]
+    {
         let paid = signal("store.paid", &customer(who), &format!("order-{amount}"));
         send(client, paid.time(time).data(&json!({ "amount": amount }))?).await?;
     }
     let cards = run(client, EMAILS, &[]).await?.cards;
     let numbers = "3, 0%, 0%, 25%, 0%";
-    assert_eq!(
-        rows(&cards[0])[0],
-        format!("letter: News: {numbers}, 2, 320 EUR")
-    );
+    assert_eq!(rows(&cards[0])[0], format!("letter: News: {numbers}, 2, 320 EUR"));
     assert_eq!(cards[0].rows[0].cells[0].change_text, "+3");
     assert_eq!(rows(&cards[1])[0], format!("letter: {numbers}"));
     assert_eq!(rows(&cards[2])[2], format!("All: {numbers}, 2, 320"));
     assert_eq!(rows(&cards[3]), ["All: 3"]);
     assert_eq!(rows(&cards[4])[1], format!("All: {numbers}, 1, 300"));
     let warnings = &cards[0].warnings;
-    ensure!(
-        warnings.len() == 1 && warnings[0].contains("`email.tracking`"),
-        "{warnings:?}"
-    );
+    ensure!(warnings.len() == 1 && warnings[0].contains("`email.tracking`"), "{warnings:?}");
 
     // A `required` email between the newsletter and the purchase does not take the newsletter's credit for it.
-    let reset = NEWS
-        .replace("letter", "reset")
-        .replace("News", "Password, required: true");
+    let reset = NEWS.replace("letter", "reset").replace("News", "Password, required: true");
     publish(client, &reset).await?;
     shop.start("reset.wanted", "fin").await?;
     shop.settled("fin", "reset").await?;
@@ -341,9 +293,6 @@ async fn emails_get_the_revenue_that_followed(shop: &Shop) -> Result<()> {
     let data = json!({ "amount": 5, "class": "required" });
     send(client, paid.data(&data)?).await?;
     let cards = run(client, EMAILS, &[]).await?.cards;
-    assert_eq!(
-        rows(&cards[0])[0],
-        format!("letter: News: {numbers}, 3, 325 EUR")
-    );
+    assert_eq!(rows(&cards[0])[0], format!("letter: News: {numbers}, 3, 325 EUR"));
     Ok(())
 }

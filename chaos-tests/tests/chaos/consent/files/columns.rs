@@ -11,24 +11,18 @@ type Refused = Result<String, String>;
 /// Builds a CSV file with rows for `a@example.org`, `b@example.org` and so on. `values` has each row's other cells, separated by
 /// `|`.
 fn people(headings: &str, values: &str) -> String {
-    let rows = ('a'..)
-        .zip(values.split('|'))
-        .map(|(name, cells)| format!("{name}@example.org,{cells}\n"));
+    let rows =
+        ('a'..).zip(values.split('|')).map(|(name, cells)| format!("{name}@example.org,{cells}\n"));
     format!("Email,{headings}\n{}", String::from_iter(rows))
 }
 
 fn names(addresses: impl IntoIterator<Item = String>) -> String {
-    let names = addresses
-        .into_iter()
-        .map(|address| address.replace("@example.org", ""));
+    let names = addresses.into_iter().map(|address| address.replace("@example.org", ""));
     String::from_iter(std::collections::BTreeSet::from_iter(names))
 }
 
 fn enrolment(file: &str, answers: &[String]) -> Refused {
-    let channels = AudienceChannels {
-        email: true,
-        phone: false,
-    };
+    let channels = AudienceChannels { email: true, phone: false };
     let file =
         AudienceFile::with_consent(file.into(), "", &ConsentAnswers::parse(answers)?, channels)?;
     let mut rejected = Vec::new();
@@ -52,51 +46,27 @@ fn entries(file: &str, answers: &[String]) -> Result<Vec<(String, String)>, Stri
                 .iter()
                 .map(|(_, entry)| (entry.address.clone(), format!("{:?}", entry.reason()))),
         );
-        all.extend(
-            batch
-                .rejected
-                .into_iter()
-                .map(|(line, why)| (line.to_string(), why)),
-        );
+        all.extend(batch.rejected.into_iter().map(|(line, why)| (line.to_string(), why)));
     }
     Ok(all)
 }
 
 fn suppression(file: &str, answers: &[String]) -> Refused {
-    Ok(names(
-        entries(file, answers)?
-            .into_iter()
-            .map(|(address, _)| address),
-    ))
+    Ok(names(entries(file, answers)?.into_iter().map(|(address, _)| address)))
 }
 
 fn signals(file: &str, answers: &[String]) -> Refused {
     let folder = tempfile::tempdir().expect("a folder");
-    let path = folder.path().join(if file.starts_with(['{', '[']) {
-        "a.jsonl"
-    } else {
-        "a.csv"
-    });
+    let path = folder.path().join(if file.starts_with(['{', '[']) { "a.jsonl" } else { "a.csv" });
     std::fs::write(&path, file).expect("a file");
     let mapping =
         format!("customer = ['email=email']\ntype_const = 'listed'\nconsent = {answers:?}");
     let (mapping, mut settings) = ReadSettings::parse_toml(&mapping)?;
     settings.mapping = Mapping::from_file(mapping)?;
-    let consent = settings
-        .read_consent(&[path])
-        .map_err(|error| error.to_string())?;
-    let opt_outs = consent
-        .take_opt_outs(100)
-        .into_iter()
-        .map(|signal| signal.identifiers().remove(0).value);
-    Ok(names(
-        opt_outs.chain(
-            consent
-                .take_suppressions(100)
-                .into_iter()
-                .map(|entry| entry.address),
-        ),
-    ))
+    let consent = settings.read_consent(&[path]).map_err(|error| error.to_string())?;
+    let opt_outs =
+        consent.take_opt_outs(100).into_iter().map(|signal| signal.identifiers().remove(0).value);
+    Ok(names(opt_outs.chain(consent.take_suppressions(100).into_iter().map(|entry| entry.address))))
 }
 
 fn all(file: &str, answers: &[String]) -> [Refused; 3] {
@@ -150,25 +120,15 @@ const UNDERSTOOD: &[(&str, &str, &str)] = &[
 #[test]
 fn all_three_imports_leave_out_the_same_people() {
     let mut files = Vec::from_iter(
-        UNDERSTOOD
-            .iter()
-            .map(|(headings, values, refused)| (people(headings, values), *refused)),
+        UNDERSTOOD.iter().map(|(headings, values, refused)| (people(headings, values), *refused)),
     );
-    let late = format!(
-        "{}b@example.org,unsubscribed",
-        "a@example.org,\n".repeat(3_000)
-    );
-    assert_eq!(
-        signals(&format!("email,remark\n{late}"), &[]),
-        Ok("b".to_owned())
-    );
+    let late = format!("{}b@example.org,unsubscribed", "a@example.org,\n".repeat(3_000));
+    assert_eq!(signals(&format!("email,remark\n{late}"), &[]), Ok("b".to_owned()));
     let records = r#"{"email": "a@example.org", "email_marketing_consent": {"state": "subscribed", "opt_in_level": "unknown"}}
                      {"email": "b@example.org", "email_marketing_consent": {"state": "subscribed"}, "traits": {"doNotEmail": true}}"#;
     files.push((records.to_owned(), "b"));
     files.push((format!("[{}]", records.replace('\n', ",")), "b"));
-    let wrong = files
-        .iter()
-        .map(|(file, refused)| (file, refused, all(file, &[])));
+    let wrong = files.iter().map(|(file, refused)| (file, refused, all(file, &[])));
     let wrong = Vec::from_iter(
         wrong.filter(|(_, refused, found)| found.iter().any(|one| one.as_deref() != Ok(**refused))),
     );
@@ -182,26 +142,11 @@ fn ordinary_columns_are_not_consent() {
         ("status", "pending|confirmed|declined"),
         ("subscription_status", "active|canceled|past_due|pending"),
         ("subscription_status", "subscribed|trialing|inactive"),
-        (
-            "event_type,Room status",
-            "subscribed,cleaned|unsubscribed,invalid",
-        ),
-        (
-            "Phone No,No. of emails,Email verified",
-            "5005550006,0,no|,1,yes",
-        ),
-        (
-            "cookie_consent,Accepted terms,Adopting",
-            "no,no,no|yes,yes,yes",
-        ),
-        (
-            "unsubscribe_url,Marketing channel,Subscribed plan",
-            "https://example.org/u,ads,pro|,,",
-        ),
-        (
-            "Mailing State,Market,Offers,Newsletter opened",
-            "ON,NO,0,no|NY,US,3,yes",
-        ),
+        ("event_type,Room status", "subscribed,cleaned|unsubscribed,invalid"),
+        ("Phone No,No. of emails,Email verified", "5005550006,0,no|,1,yes"),
+        ("cookie_consent,Accepted terms,Adopting", "no,no,no|yes,yes,yes"),
+        ("unsubscribe_url,Marketing channel,Subscribed plan", "https://example.org/u,ads,pro|,,"),
+        ("Mailing State,Market,Offers,Newsletter opened", "ON,NO,0,no|NY,US,3,yes"),
         ("Complaint date,Complaint reason", "2026-01-05,late|,"),
         ("No. Telefono,consent_updated_at", "5005550006,2026-01-05|,"),
         ("Consent,Country,Priority", ",NO,baja|,SI,alta"),
@@ -218,10 +163,7 @@ fn ordinary_columns_are_not_consent() {
         "false,true,unsubscribe,|true,false,home,yes",
     );
     assert_eq!(signals(&visits, &[]), Ok(String::new()));
-    let orders = people(
-        "is_promotional,status,Review status",
-        "true,valid,ok|false,invalid,spam",
-    );
+    let orders = people("is_promotional,status,Review status", "true,valid,ok|false,invalid,spam");
     assert_eq!(signals(&orders, &[]), Ok(String::new()));
     let others = people("No-contact delivery,unsubscribes", "yes,12|no,0");
     assert_eq!(signals(&others, &[]), Ok(String::new()));
@@ -254,24 +196,16 @@ fn a_list_of_opt_outs_is_not_mistaken_for_subscribers() {
     ];
     for (headings, values, column, meaning, listed) in files {
         let (file, answer) = (people(headings, values), format!("{column}={meaning}"));
-        assert!(
-            suppression(&file, &[]).is_err_and(|why| why.contains(&answer)),
-            "{file}"
-        );
+        assert!(suppression(&file, &[]).is_err_and(|why| why.contains(&answer)), "{file}");
         assert_eq!(suppression(&file, &[answer]).as_deref(), Ok(listed));
-        assert_eq!(
-            suppression(&file, &[format!("{column}=ignore")]).as_deref(),
-            Ok("ab")
-        );
+        assert_eq!(suppression(&file, &[format!("{column}=ignore")]).as_deref(), Ok("ab"));
     }
 }
 
 #[test]
 fn files_with_the_same_name_are_read_separately() -> anyhow::Result<()> {
     let folders = [tempfile::tempdir()?, tempfile::tempdir()?];
-    let paths = folders
-        .each_ref()
-        .map(|folder| folder.path().join("export.csv"));
+    let paths = folders.each_ref().map(|folder| folder.path().join("export.csv"));
     std::fs::write(&paths[0], people("status", "unsubscribed"))?;
     std::fs::write(&paths[1], people("status", "pending|pending"))?;
     let (mapping, mut settings) =
@@ -286,32 +220,12 @@ fn files_with_the_same_name_are_read_separately() -> anyhow::Result<()> {
 #[test]
 fn an_unclear_column_raises_a_question_that_can_be_answered() {
     for (heading, values, answer) in [
-        (
-            "Marketing consent",
-            "yes|paused",
-            "marketing consent:Paused=unsubscribed",
-        ),
+        ("Marketing consent", "yes|paused", "marketing consent:Paused=unsubscribed"),
         ("Unsubscribed", "#N/A|yes", "Unsubscribed:#N/A=subscribed"),
-        (
-            "Email consent missing",
-            "no|yes",
-            "Email consent missing=opt-out",
-        ),
-        (
-            "Unsubscribed from campaign",
-            "no|yes",
-            "Unsubscribed from campaign=opt-out",
-        ),
-        (
-            "Status",
-            "Active|Unsubscribed (admin)",
-            "Status:Unsubscribed (admin)=unsubscribed",
-        ),
-        (
-            "Please do not send offers",
-            "no|yes",
-            "Please do not send offers=opt-out",
-        ),
+        ("Email consent missing", "no|yes", "Email consent missing=opt-out"),
+        ("Unsubscribed from campaign", "no|yes", "Unsubscribed from campaign=opt-out"),
+        ("Status", "Active|Unsubscribed (admin)", "Status:Unsubscribed (admin)=unsubscribed"),
+        ("Please do not send offers", "no|yes", "Please do not send offers=opt-out"),
         ("GDPR", "yes|no", "GDPR=opt-in"),
         ("DND", "false|true", "DND=opt-out"),
         ("Consent (updated)", "yes|no", "Consent (updated)=opt-in"),
@@ -323,9 +237,7 @@ fn an_unclear_column_raises_a_question_that_can_be_answered() {
         let file = people(heading, values);
         for result in all(&file, &[]) {
             assert!(
-                result
-                    .as_ref()
-                    .is_err_and(|why| why.contains(&format!("--consent '{heading}"))),
+                result.as_ref().is_err_and(|why| why.contains(&format!("--consent '{heading}"))),
                 "{file}{result:?}"
             );
         }
@@ -334,31 +246,18 @@ fn an_unclear_column_raises_a_question_that_can_be_answered() {
             ["b"; 3].map(|name| Ok(name.to_owned())),
             "{file}"
         );
-        assert_eq!(
-            enrolment(&file, &[format!("{heading}=ignore")]),
-            Ok(String::new())
-        );
+        assert_eq!(enrolment(&file, &[format!("{heading}=ignore")]), Ok(String::new()));
     }
-    for (answer, expected) in [
-        ("Flog=opt-out", "matches no column"),
-        ("Flag=yes", "is not valid"),
-    ] {
+    for (answer, expected) in [("Flog=opt-out", "matches no column"), ("Flag=yes", "is not valid")]
+    {
         for result in all(&people("Flag", "0|1"), &[answer.to_owned()]) {
-            assert!(
-                result.as_ref().is_err_and(|why| why.contains(expected)),
-                "{result:?}"
-            );
+            assert!(result.as_ref().is_err_and(|why| why.contains(expected)), "{result:?}");
         }
     }
     let without_numbers = people("SMS opt-out", "no|yes");
-    for result in [
-        suppression(&without_numbers, &[]),
-        signals(&without_numbers, &[]),
-    ] {
+    for result in [suppression(&without_numbers, &[]), signals(&without_numbers, &[])] {
         assert!(
-            result
-                .as_ref()
-                .is_err_and(|why| why.contains("no column of phone numbers")),
+            result.as_ref().is_err_and(|why| why.contains("no column of phone numbers")),
             "{result:?}"
         );
     }
@@ -383,10 +282,7 @@ fn suppression_files_can_hold_phone_numbers() {
         assert_eq!(found.as_deref(), Ok(expected), "{file}");
     }
     let damaged = entries("phone\r\n\r\n1.50056E+10\r\n", &[]).expect("a readable file");
-    assert!(
-        damaged[0].0 == "3" && damaged[0].1.contains("spreadsheet has rounded"),
-        "{damaged:?}"
-    );
+    assert!(damaged[0].0 == "3" && damaged[0].1.contains("spreadsheet has rounded"), "{damaged:?}");
     let both = entries(&people("Unsubscribed,CLEAN_TIME", "yes,2026-01-05"), &[])
         .expect("a readable file");
     assert_eq!(

@@ -94,9 +94,7 @@ customer: { crm_id: body.id }
 attributes: { unsubscribed: body.off }
 suppress: [{ channel: phone, reason: body.sms }]
 "#;
-    let setup = Setup::default()
-        .env("SOJOURN_LIMITS__HOOK_SEARCH_MS", "0")
-        .with_faults();
+    let setup = Setup::default().env("SOJOURN_LIMITS__HOOK_SEARCH_MS", "0").with_faults();
     let server = Server::start(setup).await?;
     let (client, patience) = (server.client()?, Duration::from_secs(30));
     let mut urls = Vec::new();
@@ -130,9 +128,7 @@ suppress: [{ channel: phone, reason: body.sms }]
     send(&client, joined.attributes(&json!({ "plan": "free" }))?).await?;
     let event =
         |plan| json!([{ "event": "ann", "id": "ann", "why": "unsubscribed", "plan": plan }]);
-    post(&urls[0], &[], &event("free"))
-        .await?
-        .with_status(503)?;
+    post(&urls[0], &[], &event("free")).await?.with_status(503)?;
     resubscribe("email", "ann@example.org").await?;
     deliver(&urls[0], &event("pro")).await?;
     ensure!(is_unsubscribed(&client, "email", "ann@example.org").await?);

@@ -108,22 +108,14 @@ fn setup() -> Setup {
     // Links and hook signatures need the public URL before the server starts. No other test has this loopback address.
     let mut addresses = Addresses::free();
     addresses.http.set_port(17411);
-    let setup = Setup {
-        addresses: Some(addresses),
-        ..Setup::default()
-    };
-    setup.env(
-        "SOJOURN_LISTEN__PUBLIC_URL",
-        &format!("http://{}", addresses.http),
-    )
+    let setup = Setup { addresses: Some(addresses), ..Setup::default() };
+    setup.env("SOJOURN_LISTEN__PUBLIC_URL", &format!("http://{}", addresses.http))
 }
 
 fn work(shop: &Shop, calls: &Arc<Mutex<Vec<String>>>) -> JoinHandle<()> {
     let calls = calls.clone();
     let working = shop.client.worker(["sms"]).run(move |call| {
-        calls
-            .lock()
-            .push(String::from_utf8_lossy(&call.data).into());
+        calls.lock().push(String::from_utf8_lossy(&call.data).into());
         async { Ok(json!({})) }
     });
     tokio::spawn(async { drop(working.await) })
@@ -141,15 +133,9 @@ impl Outlets {
         let (url, client) = (&outlets.api.url, &outlets.shop.client);
         let file = outlets.file("api.yaml", API)?;
         outlets.run("identity put id email").await?;
-        outlets
-            .run(&format!("endpoint put api --url {url} --file {file}"))
-            .await?;
-        outlets
-            .run(&format!("endpoint put gateway --url {url}"))
-            .await?;
-        client
-            .put_contact_policy("channels: [gateway, sms]\ncountry: US", "test")
-            .await?;
+        outlets.run(&format!("endpoint put api --url {url} --file {file}")).await?;
+        outlets.run(&format!("endpoint put gateway --url {url}")).await?;
+        client.put_contact_policy("channels: [gateway, sms]\ncountry: US", "test").await?;
         publish(client, CAMPAIGN).await?;
         publish(client, APP).await?;
         Ok(outlets)
@@ -185,11 +171,9 @@ impl Outlets {
         self.shop.server.faults()?.skip(Duration::from_hours(25))?;
         let code = client.preview_retention(1).await?.confirmation;
         client.set_retention(1, &code, "test").await?;
-        until(
-            "the period is applied",
-            Duration::from_secs(60),
-            async || Ok(client.retention().await?.last_run.map(drop)),
-        )
+        until("the period is applied", Duration::from_secs(60), async || {
+            Ok(client.retention().await?.last_run.map(drop))
+        })
         .await
     }
 
@@ -198,23 +182,13 @@ impl Outlets {
         let (client, name) = (&self.shop.client, person.name());
         let count = || self.api.bodies_with(&format!("<app {name}>")).len();
         let before = count();
-        let signal = Signal::new("app.opened")
-            .source("app")
-            .customer("id", &name);
+        let signal = Signal::new("app.opened").source("app").customer("id", &name);
         send(client, signal.data(&json!({ "name": name }))?).await?;
-        until_execution(client, &person.id(), "app", "is done", |e| {
-            e.owed.is_empty()
-        })
-        .await?;
-        let shown = client
-            .customer(&person.id(), Read::default())
-            .await?
-            .consent;
+        until_execution(client, &person.id(), "app", "is done", |e| e.owed.is_empty()).await?;
+        let shown = client.customer(&person.id(), Read::default()).await?.consent;
         let is_sent = count() > before;
         ensure!(
-            shown
-                .as_ref()
-                .is_none_or(|shown| shown.unsubscribed_at.is_none() == is_sent),
+            shown.as_ref().is_none_or(|shown| shown.unsubscribed_at.is_none() == is_sent),
             "{shown:?}"
         );
         Ok(is_sent)
@@ -229,17 +203,13 @@ impl Outlets {
             .attributes(&json!({ "phone": person.national_phone() }))?
             .data(&json!({ "tag": tag, "digits": person.phone()[1..] }))?;
         send(client, signal).await?;
-        until_execution(client, &person.mailbox(), "campaign", "is done", |e| {
-            e.owed.is_empty()
-        })
-        .await?;
+        until_execution(client, &person.mailbox(), "campaign", "is done", |e| e.owed.is_empty())
+            .await?;
         let mut texts = self.shop.subjects(&person.email());
         texts.extend(self.api.bodies_with(&tag));
         texts.extend(self.calls.lock().iter().cloned());
         let texts = texts.concat();
-        Ok(channels()
-            .filter(|channel| texts.contains(&format!("<{channel} {tag}>")))
-            .collect())
+        Ok(channels().filter(|channel| texts.contains(&format!("<{channel} {tag}>"))).collect())
     }
 }
 
@@ -250,8 +220,5 @@ impl Drop for Outlets {
 }
 
 pub fn channels() -> impl Iterator<Item = &'static str> {
-    EMAILS
-        .into_iter()
-        .chain(TEXTS)
-        .chain([EMAIL_RECEIPT, TEXT_RECEIPT])
+    EMAILS.into_iter().chain(TEXTS).chain([EMAIL_RECEIPT, TEXT_RECEIPT])
 }

@@ -17,10 +17,7 @@ stages:
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_suppressed_number_is_recognised_however_it_is_written() -> Result<()> {
-    let (bench, api) = (
-        Bench::start().await?,
-        MockApi::start(|_| (200, json!({}))).await?,
-    );
+    let (bench, api) = (Bench::start().await?, MockApi::start(|_| (200, json!({}))).await?);
     let client = &bench.client;
     bench.endpoint(&api.url, API, "").await?;
     publish(client, TEXT).await?;
@@ -29,18 +26,14 @@ async fn a_suppressed_number_is_recognised_however_it_is_written() -> Result<()>
         for to in recipients.as_array().into_iter().flatten() {
             let before = api.requests("").len();
             send(client, signal("shop.text").data(&json!({ "to": to }))?).await?;
-            until_execution(client, &customer("ann"), "text", "is done", |e| {
-                e.owed.is_empty()
-            })
-            .await?;
+            until_execution(client, &customer("ann"), "text", "is done", |e| e.owed.is_empty())
+                .await?;
             ensure!((api.requests("").len() > before) == is_sent, "{to}");
         }
         Ok(())
     };
     for entry in ["+15005550101", "07700-900123", "whatsapp:0031612345678"] {
-        bench
-            .run(0, &format!("suppression add {entry} --reason unsubscribed"))
-            .await?;
+        bench.run(0, &format!("suppression add {entry} --reason unsubscribed")).await?;
     }
     let blocked = json!([
         15005550101_u64,
@@ -58,28 +51,13 @@ async fn a_suppressed_number_is_recognised_however_it_is_written() -> Result<()>
     ]);
     expect(false, blocked).await?;
     says(&bench.timeline("ann").await?, "not a readable phone number")?;
-    expect(
-        true,
-        json!(["(500) 555-0102", "+445005550101", "fcm:APA91b15005550101"]),
-    )
-    .await?;
-    says(
-        &bench.run(0, "suppression list 0612345678").await?,
-        "+31612345678",
-    )?;
+    expect(true, json!(["(500) 555-0102", "+445005550101", "fcm:APA91b15005550101"])).await?;
+    says(&bench.run(0, "suppression list 0612345678").await?, "+31612345678")?;
 
     // Without a country code, this number matches two suppressions, so removing it must be refused.
     bench.run(0, "suppression add +33612345678").await?;
-    says(
-        &bench.run(1, "suppression remove 0612345678").await?,
-        "calling code",
-    )?;
-    ensure!(
-        client
-            .put_contact_policy("country: France", "test")
-            .await
-            .is_err()
-    );
+    says(&bench.run(1, "suppression remove 0612345678").await?, "calling code")?;
+    ensure!(client.put_contact_policy("country: France", "test").await.is_err());
     client.put_contact_policy("country: FR", "test").await?;
     bench.run(0, "suppression remove 0612345678").await?;
     bench.run(0, "suppression add 06.99.99.99.99").await?;

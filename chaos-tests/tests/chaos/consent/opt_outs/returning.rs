@@ -17,16 +17,12 @@ async fn only_their_own_consent_ends_an_erased_customers_opt_out() -> Result<()>
     let run = async |line: &str| shop.run(&Vec::from_iter(line.split(' '))).await;
     let id = |who: &str| Identifier::new("id", who);
     let erase = async |key: Identifier| {
-        client
-            .erase_customer(&key, &command(), EraseOptions::default())
-            .await
+        client.erase_customer(&key, &command(), EraseOptions::default()).await
     };
     let is_reached = async |who: &str| shop.offer(who, &format!("{who}@example.net")).await;
     publish(client, OFFER).await?;
     run("identity put id").await?;
-    client
-        .put_contact_policy("topics: [{ topic: news }, { topic: offers }]", "test")
-        .await?;
+    client.put_contact_policy("topics: [{ topic: news }, { topic: offers }]", "test").await?;
     run("customer unsubscribe id=ann --topic news").await?;
     let topics = run("customer topics id=ann --json").await?;
     for who in ["ann", "bo", "cy"] {
@@ -58,10 +54,7 @@ async fn only_their_own_consent_ends_an_erased_customers_opt_out() -> Result<()>
     ensure!(!is_reached("di").await?);
 
     // A vendor's consent arrives before the customer has a record again.
-    let (vendors, email) = (
-        Vendors::connect(&shop.server, "default").await?,
-        "ed@example.org",
-    );
+    let (vendors, email) = (Vendors::connect(&shop.server, "default").await?, "ed@example.org");
     run(&format!("customer unsubscribe email={email}")).await?;
     erase(Identifier::new("email", email)).await?;
     let consent = json!({ "state": "subscribed", "consent_updated_at": "$NOW" });
@@ -69,13 +62,9 @@ async fn only_their_own_consent_ends_an_erased_customers_opt_out() -> Result<()>
         "topic": "customers_email_marketing_consent/update",
         "body": { "customer_id": "$ID", "email_address": email, "email_marketing_consent": consent },
     });
-    vendors
-        .send("shopify", &event, (new_id(), email, ""))
-        .await?;
+    vendors.send("shopify", &event, (new_id(), email, "")).await?;
     says(
-        &run(&format!("customer show email={email} --json"))
-            .await?
-            .replace(' ', ""),
+        &run(&format!("customer show email={email} --json")).await?.replace(' ', ""),
         "\"unsubscribed_at\":null",
     )
 }
@@ -85,19 +74,11 @@ async fn run(shop: &Shop, line: &str) -> Result<String> {
 }
 
 async fn erase(shop: &Shop, who: &str) -> Result<String> {
-    run(
-        shop,
-        &format!("customer erase id={who} --reason ticket --yes"),
-    )
-    .await
+    run(shop, &format!("customer erase id={who} --reason ticket --yes")).await
 }
 
 async fn list(shop: &Shop, address: &str) -> Result<String> {
-    run(
-        shop,
-        &format!("suppression add {address} --reason unsubscribed"),
-    )
-    .await
+    run(shop, &format!("suppression add {address} --reason unsubscribed")).await
 }
 
 /// Whether an offer reaches a customer at `WHO@DOMAIN`. The customer list must agree.
@@ -105,10 +86,7 @@ async fn is_reached(shop: &Shop, who: &str, domain: &str) -> Result<bool> {
     let address = format!("{who}@{domain}");
     let is_sent = shop.offer(who, &address).await?;
     let listed = run(shop, &format!("customer list {address} --json")).await?;
-    says(
-        &listed.replace(' ', ""),
-        &format!("\"unsubscribed\":{}", !is_sent),
-    )?;
+    says(&listed.replace(' ', ""), &format!("\"unsubscribed\":{}", !is_sent))?;
     Ok(is_sent)
 }
 
@@ -157,11 +135,7 @@ async fn an_opt_out_erased_at_level_9_covers_a_new_address() -> Result<()> {
     let relay = MailRelay::listen(0).await?;
     let server = start_on_kept_with("0.3.0", with_relay(Setup::default(), &relay.url())).await?;
     let client = server.client()?;
-    let shop = &Shop {
-        server,
-        relay,
-        client,
-    };
+    let shop = &Shop { server, relay, client };
     publish(&shop.client, OFFER).await?;
     shop.start("email.unsubscribed", "zed").await?;
     erase(shop, "zed").await?;

@@ -34,9 +34,6 @@ async fn the_exits_that_an_edit_previews_happen_at_the_next_move() -> Result<()>
     ensure!(execution(&client, &ann, "care").await?.status() == Status::Active);
     send(&client, signal("crm.called", &ann, "3")).await?;
     let run = execution(&client, &ann, "care").await?;
-    ensure!(
-        run.status() == Status::Exited && run.stage == "known",
-        "{run:?}"
-    );
+    ensure!(run.status() == Status::Exited && run.stage == "known", "{run:?}");
     Ok(())
 }

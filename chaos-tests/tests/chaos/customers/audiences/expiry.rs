@@ -29,9 +29,7 @@ fn journey(name: &str, entry: &str, end: &str) -> String {
 async fn until_expired(client: &Client) -> Result<()> {
     until("the old history has expired", WHOLE, async || {
         let counts = client.preview_history_retention(30).await?.counts;
-        Ok(counts
-            .is_some_and(|counts| counts.history.is_none())
-            .then_some(()))
+        Ok(counts.is_some_and(|counts| counts.history.is_none()).then_some(()))
     })
     .await
 }
@@ -40,11 +38,7 @@ async fn until_expired(client: &Client) -> Result<()> {
 /// expire.
 async fn expire(client: &Client) -> Result<()> {
     until("some history is old", WHOLE, async || {
-        Ok(client
-            .preview_history_retention(30)
-            .await?
-            .counts
-            .and_then(|counts| counts.history))
+        Ok(client.preview_history_retention(30).await?.counts.and_then(|counts| counts.history))
     })
     .await?;
     keep_history(client, 30).await?;
@@ -62,11 +56,7 @@ async fn an_active_customer_loses_old_history_quietly_and_keeps_running_timeline
     put(&server, "regulars", "count(shop.order, 365d) >= 2").await?;
     publish(&client, &journey("member", "on: web.signup", "web.left")).await?;
     publish(&client, &journey("welcome", "on: web.signup", "shop.order")).await?;
-    publish(
-        &client,
-        &journey("lapsed", "leaves: regulars, per_day: 9", "web.left"),
-    )
-    .await?;
+    publish(&client, &journey("lapsed", "leaves: regulars, per_day: 9", "web.left")).await?;
     let first_order = signal("shop.order", &ann, "first");
     send(&client, event("web.signup", "ann")).await?;
     send(&client, first_order.clone()).await?;
@@ -81,15 +71,9 @@ async fn an_active_customer_loses_old_history_quietly_and_keeps_running_timeline
     let report = words("path report --report variants");
     says(&cli.ends(0, &report).await?, "shop.order")?;
 
-    let dry_run = cli
-        .json(&words("customer history-retention set 30 --dry-run"))
-        .await?;
+    let dry_run = cli.json(&words("customer history-retention set 30 --dry-run")).await?;
     ensure!(
-        json!([
-            dry_run["records"],
-            dry_run["signals"],
-            dry_run["executions"]
-        ]) == json!([2, 4, 1]),
+        json!([dry_run["records"], dry_run["signals"], dry_run["executions"]]) == json!([2, 4, 1]),
         "{dry_run}"
     );
     says(&dry_run["warnings"].to_string(), "audience regulars")?;
@@ -99,23 +83,10 @@ async fn an_active_customer_loses_old_history_quietly_and_keeps_running_timeline
         "history-retention set 20 --confirm CODE",
         "retention set 30 --confirm CODE",
     ] {
-        cli.ends(
-            1,
-            &words(&format!("customer {refused}").replace("CODE", code)),
-        )
-        .await?;
+        cli.ends(1, &words(&format!("customer {refused}").replace("CODE", code))).await?;
     }
-    cli.ends(
-        0,
-        &words(&format!(
-            "customer history-retention set 30 --confirm {code}"
-        )),
-    )
-    .await?;
-    says(
-        &cli.ends(0, &words("audit list --json")).await?,
-        "Retention.SetHistory",
-    )?;
+    cli.ends(0, &words(&format!("customer history-retention set 30 --confirm {code}"))).await?;
+    says(&cli.ends(0, &words("audit list --json")).await?, "Retention.SetHistory")?;
     until_expired(&client).await?;
     has_members(&cli, "regulars", &["id=ann"]).await?;
     let path = server.scratch().join("all.yaml").display().to_string();
@@ -124,17 +95,11 @@ async fn an_active_customer_loses_old_history_quietly_and_keeps_running_timeline
         "{ dashboard: all, cards: [{ title: All, type: number, metric: events, period: all }] }",
     )?;
     cli.ends(0, &["dashboard", "put", &path]).await?;
-    says(
-        &cli.ends(0, &words("dashboard run all --json")).await?,
-        "deletes history after 30d",
-    )?;
+    says(&cli.ends(0, &words("dashboard run all --json")).await?, "deletes history after 30d")?;
     for (flags, warns) in [("", true), (" --events-since 2200-01-01", false)] {
         let command = format!("path report --report totals,warnings{flags}");
         let found = cli.json(&words(&command)).await?.to_string();
-        ensure!(
-            found.contains("deletes history after 30d") == warns,
-            "{found}"
-        );
+        ensure!(found.contains("deletes history after 30d") == warns, "{found}");
     }
 
     let has_expired = async |server: &Server| {
@@ -144,15 +109,9 @@ async fn an_active_customer_loses_old_history_quietly_and_keeps_running_timeline
         ensure!(records(&client, &customer("bo")).await?.is_empty());
         ensure!(client.count(Default::default(), false).await?.count == 1);
         let rows = exported(&cli, "executions").await?;
-        ensure!(
-            rows.contains("member") && !rows.contains("welcome"),
-            "{rows}"
-        );
+        ensure!(rows.contains("member") && !rows.contains("welcome"), "{rows}");
         let paths = cli.ends(0, &report).await?;
-        ensure!(
-            !paths.contains("shop.order") && !paths.contains("web.signup"),
-            "{paths}"
-        );
+        ensure!(!paths.contains("shop.order") && !paths.contains("web.signup"), "{paths}");
         says(&paths, "web.seen")
     };
     has_expired(&server).await?;
@@ -173,15 +132,7 @@ async fn an_active_customer_loses_old_history_quietly_and_keeps_running_timeline
     let (client, cli) = (server.client()?, server.commands());
     ensure!(put(&server, "buyers", "happened(shop.order, 90d)").await? == 2);
     ensure!(put(&server, "quiet", "count(shop.order, 30d) == 0").await? == 2);
-    ensure!(
-        put(
-            &server,
-            "small",
-            "!happened(shop.order, signal.data.total > 100)"
-        )
-        .await?
-            == 0
-    );
+    ensure!(put(&server, "small", "!happened(shop.order, signal.data.total > 100)").await? == 0);
     let few = file(&server, "few", "count(shop.order, 90d) < 2")?;
     let few = cli.json(&["audience", "preview", &few]).await?;
     ensure!(few["members"] == 0 && few["unknown"] == 2, "{few}");
@@ -202,10 +153,7 @@ async fn an_active_customer_loses_old_history_quietly_and_keeps_running_timeline
             "execution migrate --journey member --customer id=ann --from 1 --to {to} --reason test"
         )
     };
-    says(
-        &cli.ends(1, &words(&migrate(2))).await?,
-        "needs values from earlier signals",
-    )?;
+    says(&cli.ends(1, &words(&migrate(2))).await?, "needs values from earlier signals")?;
     cli.ends(0, &words(&migrate(3))).await?;
     send(&client, event("web.left", "ann")).await?;
     ensure!(execution(&client, &ann, "member").await?.stage == "done");
@@ -229,13 +177,7 @@ async fn a_merged_record_keeps_the_start_of_a_held_execution_until_that_expires(
         send(&client, signal(kind, &Identifier::new("device", "e"), kind)).await?;
     }
     let command = async |name: &str| {
-        cli.ends(
-            0,
-            &words(&format!(
-                "execution {name} --journey member --customer id=ann"
-            )),
-        )
-        .await
+        cli.ends(0, &words(&format!("execution {name} --journey member --customer id=ann"))).await
     };
     command("hold --reason checking").await?;
     send(&client, event("web.left", "ann")).await?;
@@ -246,13 +188,7 @@ async fn a_merged_record_keeps_the_start_of_a_held_execution_until_that_expires(
         says(&timeline, kept)?;
     }
     ensure!(!exported(&cli, "signals").await?.contains("shop.order"));
-    ensure!(
-        exported(&cli, "executions")
-            .await?
-            .matches("member")
-            .count()
-            == 1
-    );
+    ensure!(exported(&cli, "executions").await?.matches("member").count() == 1);
 
     command("resume --reason checked").await?;
     until("the waiting signal has ended it", WHOLE, async || {
@@ -266,8 +202,7 @@ async fn a_merged_record_keeps_the_start_of_a_held_execution_until_that_expires(
     .await?;
     put(&server, "buyers", "happened(shop.order)").await?;
     has_members(&cli, "buyers", &["id=ann"]).await?;
-    cli.ends(0, &words("customer unlink device=d --reason shared"))
-        .await?;
+    cli.ends(0, &words("customer unlink device=d --reason shared")).await?;
     has_members(&cli, "buyers", &["device=d"]).await?;
     // A record whose history has expired still knows when each signal type occurred, and a merge carries that over.
     send(&client, event("web.login", "cy").customer("device", "e")).await?;
@@ -283,12 +218,9 @@ async fn a_replica_that_was_down_deletes_the_same_history() -> Result<()> {
         Cluster::start(3, setup.env("SOJOURN_CLUSTER__REPLACE_AFTER_SECONDS", "0")).await?;
     let client = cluster.client()?;
     publish(&client, &journey("member", "on: web.signup", "web.left")).await?;
-    for (kind, who) in [
-        ("web.signup", "ann"),
-        ("shop.order", "ann"),
-        ("web.signup", "bo"),
-        ("web.left", "bo"),
-    ] {
+    for (kind, who) in
+        [("web.signup", "ann"), ("shop.order", "ann"), ("web.signup", "bo"), ("web.left", "bo")]
+    {
         send(&client, event(kind, who)).await?;
     }
     keep_history(&client, 30).await?;
@@ -315,10 +247,7 @@ async fn a_replica_that_was_down_deletes_the_same_history() -> Result<()> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_period_needs_the_upgrade_and_is_never_shorter_than_a_cap() -> Result<()> {
     let server = start_on_kept("0.3.0").await?;
-    let (cli, dry_run) = (
-        server.commands(),
-        words("customer history-retention set 30 --dry-run"),
-    );
+    let (cli, dry_run) = (server.commands(), words("customer history-retention set 30 --dry-run"));
     says(&cli.ends(1, &dry_run).await?, "cluster upgrade --finish")?;
     cli.ends(0, &words("cluster upgrade --finish")).await?;
     let policy = server.scratch().join("contact.yaml").display().to_string();

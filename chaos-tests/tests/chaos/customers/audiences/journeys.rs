@@ -89,10 +89,7 @@ async fn an_edit_and_a_history_import_start_nobody() -> Result<()> {
     has_members(&cli, "paying", &all).await?;
     has_greeted(&cli, 1).await?;
     ensure!(count(&cli, "--journey greeting --customer id=eve").await? == 1);
-    for (who, cause) in all
-        .iter()
-        .zip(["definition", "definition", "past", "past", "live"])
-    {
+    for (who, cause) in all.iter().zip(["definition", "definition", "past", "past", "live"]) {
         let membership = &why(&cli, "paying", who).await?["membership"];
         let is_expected = membership["cause"] == cause && membership["settling"] == false;
         ensure!(is_expected, "{who}: {membership}");
@@ -112,9 +109,7 @@ async fn entries_beyond_per_day_are_refused_explained_and_raise_an_alert() -> Re
     has_greeted(&cli, 2).await?;
     ensure!(client.alerts(true).await?.is_empty());
     set_plan(&client, "cem", "pro").await?;
-    let alert = until("the alert", WHOLE, async || {
-        Ok(client.alerts(false).await?.pop())
-    });
+    let alert = until("the alert", WHOLE, async || Ok(client.alerts(false).await?.pop()));
     let alert = alert.await?;
     ensure!(alert.kind() == wire::AlertKind::Ceiling, "{alert:?}");
     ensure!(alert.subject == "greeting" && alert.count == 2, "{alert:?}");
@@ -134,8 +129,7 @@ async fn an_audience_cannot_be_deleted_while_a_journey_needs_it() -> Result<()> 
     publish(&client, &greeting("pro", 10)).await?;
     set_plan(&client, "ann", "pro").await?;
     has_greeted(&cli, 1).await?;
-    cli.ends(0, &words("workspace create rehearsal --sandbox"))
-        .await?;
+    cli.ends(0, &words("workspace create rehearsal --sandbox")).await?;
     let copy = words("journey copy greeting --to rehearsal");
     ensure!(cli.json(&copy).await?["missing_audiences"] == json!(["pro"]));
 

@@ -27,10 +27,7 @@ async fn import(server: &Server, identifier: &str, rows: &str) -> Result<Value> 
     let file = server.scratch().join("rows.csv");
     std::fs::write(&file, format!("id,type,time,who,total\n{rows}"))?;
     let flags = "--history --source shop --id id --type type --time time --data total";
-    let line = format!(
-        "signal import {} {flags} --customer {identifier}=who",
-        file.display()
-    );
+    let line = format!("signal import {} {flags} --customer {identifier}=who", file.display());
     server.commands().json(&words(&line)).await
 }
 
@@ -43,18 +40,10 @@ async fn new_definitions_read_merged_records_on_other_nodes() -> Result<()> {
     let mut signups = String::new();
     for name in names {
         for (total, time) in [(300, days_ago(30)?), (200, large), (50, days_ago(10)?)] {
-            let order = signal(
-                "shop.order",
-                &Identifier::new("device", name),
-                &total.to_string(),
-            );
+            let order = signal("shop.order", &Identifier::new("device", name), &total.to_string());
             // Make the orders so large that reading one record's history takes several pages.
             let order = order.data(&json!({ "total": total, "note": "x".repeat(150_000) }))?;
-            send(
-                &client,
-                order.time(time).attributes(&json!({ "name": name }))?,
-            )
-            .await?;
+            send(&client, order.time(time).attributes(&json!({ "name": name }))?).await?;
         }
         send(&client, event("web.opened", name).customer("device", name)).await?;
         writeln!(signups, "s,web.signup,{},{name},0", days_ago(85)?)?;
@@ -72,8 +61,7 @@ async fn new_definitions_read_merged_records_on_other_nodes() -> Result<()> {
     }
 
     // An unlinked record takes its history with it, and an erased one has none.
-    cli.ends(0, &words("customer unlink device=ann --reason shared"))
-        .await?;
+    cli.ends(0, &words("customer unlink device=ann --reason shared")).await?;
     erase(&cli, "id=bo").await?;
     send(&client, event("shop.order", "bo").customer("device", "bo")).await?;
     put(cluster.node(0), "orders", "count(shop.order, 90d) >= 3").await?;
@@ -100,17 +88,11 @@ async fn a_row_counts_once_after_the_window_a_merge_and_a_restore() -> Result<()
 
     // Skip past the deduplication window and stop cleanly, so that the final checkpoint drops the old receipts.
     server.faults()?.skip(Duration::from_hours(240))?;
-    send(
-        &server.client()?,
-        signal("web.seen", &Identifier::new("device", "ann"), "1"),
-    )
-    .await?;
+    send(&server.client()?, signal("web.seen", &Identifier::new("device", "ann"), "1")).await?;
     server.stop().await?;
     server.again().await?;
     let (copy, _) = restored(&backups, Setup::default()).await?;
-    copy.commands()
-        .ends(0, &words("cluster begin-restored"))
-        .await?;
+    copy.commands().ends(0, &words("cluster begin-restored")).await?;
     copy.ready().await?;
     for server in [&server, &copy] {
         let again = import(server, "device", &rows.replacen(",100\n", ",999\n", 1)).await?;
@@ -145,12 +127,7 @@ async fn signals_count_after_the_trace_has_dropped_them() -> Result<()> {
     ensure!(put(&server, "busy", busy).await? == 2);
     publish(&client, LAPSING).await?;
     for name in ["ann", "bo"] {
-        import(
-            &server,
-            "id",
-            &format!("s,web.signup,{},{name},0\n", days_ago(70)?),
-        )
-        .await?;
+        import(&server, "id", &format!("s,web.signup,{},{name},0\n", days_ago(70)?)).await?;
         let run = execution(&client, &customer(name), "lapsing").await?;
         let due = run.timers.iter().map(|timer| timer.due);
         ensure!(due.eq([ordered.as_microsecond() + 60 * DAY]), "{run:?}");
@@ -173,8 +150,7 @@ async fn every_route_gives_the_same_attributes_and_memberships() -> Result<()> {
     let (client, cli) = (server.client()?, server.commands());
     let path = |name: &str| server.scratch().join(name).display().to_string();
     std::fs::write(path("hook.yaml"), HOOK)?;
-    cli.ends(0, &["hook", "put", "shop", "--file", &path("hook.yaml")])
-        .await?;
+    cli.ends(0, &["hook", "put", "shop", "--file", &path("hook.yaml")]).await?;
     let hook = cli.json(&words("hook show shop")).await?;
     let url = hook["address"].as_str().context("an address")?;
     let when = |days: u32| {
@@ -184,12 +160,9 @@ async fn every_route_gives_the_same_attributes_and_memberships() -> Result<()> {
 
     // The newest order comes first and is repeated, and one is outside the period.
     let mut rows = "id,time,who,total,seats\n".to_owned();
-    for (id, age, total, seats) in [
-        ("a", 2, 10.5, 7),
-        ("b", 50, 99.0, 3),
-        ("c", 9, 20.0, 5),
-        ("a", 2, 10.5, 7),
-    ] {
+    for (id, age, total, seats) in
+        [("a", 2, 10.5, 7), ("b", 50, 99.0, 3), ("c", 9, 20.0, 5), ("a", 2, 10.5, 7)]
+    {
         let time = days_ago(age)?;
         let order = signal("shop.order", &customer("api"), id)
             .time(time)
@@ -215,14 +188,8 @@ async fn every_route_gives_the_same_attributes_and_memberships() -> Result<()> {
     // Uploaded event logs cannot set attributes, so this condition uses only the orders.
     let spent = |days: u32| format!("sum(shop.order, {days}d, signal.data.total) == 30.5");
     put(&server, "before", &spent(30)).await?;
-    upload(
-        &server,
-        "",
-        "id",
-        rows.replace("WHO", "upload,shop.order")
-            .replace("who", "who,type"),
-    )
-    .await?;
+    upload(&server, "", "id", rows.replace("WHO", "upload,shop.order").replace("who", "who,type"))
+        .await?;
     ensure!(put(&server, "before", &spent(30)).await? == 5);
     ensure!(put(&server, "after", &spent(32)).await? == 5);
     Ok(())

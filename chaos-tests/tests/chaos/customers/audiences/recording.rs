@@ -20,10 +20,7 @@ cards:
 
 async fn preview(server: &Server, kind: &str) -> Result<Value> {
     let file = file(server, "some", &format!("happened({kind}, 30d)"))?;
-    server
-        .commands()
-        .json(&["audience", "preview", &file])
-        .await
+    server.commands().json(&["audience", "preview", &file]).await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -33,10 +30,7 @@ async fn signals_are_counted_or_their_loss_is_reported() -> Result<()> {
     let sent =
         async |kind: &str, name: &str| send(&client, signal(kind, &customer(name), "1")).await;
     sent("shop.paid", "ann").await?;
-    says(
-        &preview(&server, "shop.paid").await?["problems"].to_string(),
-        "discarded",
-    )?;
+    says(&preview(&server, "shop.paid").await?["problems"].to_string(), "discarded")?;
 
     let path = server.scratch().join("sales.yaml").display().to_string();
     std::fs::write(&path, SALES)?;
@@ -46,28 +40,18 @@ async fn signals_are_counted_or_their_loss_is_reported() -> Result<()> {
     let report = cli.json(&words("dashboard run sales")).await?;
     for (card, warns) in [(&report["cards"][0], true), (&report["cards"][1], false)] {
         ensure!(card["rows"][0]["cells"][0]["value"] == 1.0, "{card}");
-        ensure!(
-            card["warnings"].to_string().contains("discarded") == warns,
-            "{card}"
-        );
+        ensure!(card["warnings"].to_string().contains("discarded") == warns, "{card}");
     }
 
-    cli.json(&words("workspace update default --record-everything true"))
-        .await?;
+    cli.json(&words("workspace update default --record-everything true")).await?;
     sent("web.viewed", "di").await?;
     let place = server.scratch().join("backups").display().to_string();
     cli.json(&["backup", "now", "--to", &place]).await?;
     let (copy, _) = restored(&place, Setup::default()).await?;
     for server in [&server, &copy] {
-        says(
-            &preview(server, "shop.paid").await?["problems"].to_string(),
-            "discarded",
-        )?;
+        says(&preview(server, "shop.paid").await?["problems"].to_string(), "discarded")?;
         let found = preview(server, "web.viewed").await?;
-        ensure!(
-            found["members"] == 1 && found["problems"] == json!([]),
-            "{found}"
-        );
+        ensure!(found["members"] == 1 && found["problems"] == json!([]), "{found}");
     }
     Ok(())
 }

@@ -59,8 +59,7 @@ async fn a_merge_adds_measures_and_leaves_one_member() -> Result<()> {
     has_members(&cli, "buyers", &["crm=7", "visitor=v"]).await?;
     has_members(&cli, "regulars", &[]).await?;
 
-    cli.ends(0, &words("customer link crm=7 visitor=v --reason same"))
-        .await?;
+    cli.ends(0, &words("customer link crm=7 visitor=v --reason same")).await?;
     has_members(&cli, "buyers", &["crm=7"]).await?;
     has_members(&cli, "regulars", &["crm=7"]).await?;
     let merged = why(&cli, "regulars", "visitor=v").await?;
@@ -83,8 +82,7 @@ async fn an_erasure_removes_the_member_and_lowers_the_count() -> Result<()> {
     cli.ends(0, &erase).await?;
     has_members(&cli, "pro", &["id=bob"]).await?;
     ensure!(preview(&server, "pro", PRO).await? == json!([1, 0, 0, 0]));
-    cli.ends(1, &words("audience why pro --customer id=ann"))
-        .await?;
+    cli.ends(1, &words("audience why pro --customer id=ann")).await?;
     server.crash().await?;
     has_members(&cli, "pro", &["id=bob"]).await
 }

@@ -17,20 +17,12 @@ async fn previews_report_unreadable_values_and_unset_attributes() -> Result<()> 
         set_plan(&client, who, "pro").await?;
         buy(&client, who, total).await?;
     }
-    let found = cli
-        .json(&["audience", "preview", &file(&server, "large", LARGE)?])
-        .await?;
-    ensure!(
-        found["members"] == 1 && found["unknown"] == 1 && found["unreadable"] == 1,
-        "{found}"
-    );
+    let found = cli.json(&["audience", "preview", &file(&server, "large", LARGE)?]).await?;
+    ensure!(found["members"] == 1 && found["unknown"] == 1 && found["unreadable"] == 1, "{found}");
 
     let audience = file(&server, "typo", "has(customer.plna)")?;
     let template = server.scratch().join("typo.md").display().to_string();
-    std::fs::write(
-        &template,
-        "Subject: Hi\n\n{% if customer.plna %}Thanks!{% endif %}",
-    )?;
+    std::fs::write(&template, "Subject: Hi\n\n{% if customer.plna %}Thanks!{% endif %}")?;
     for command in [
         &["audience", "preview", &audience][..],
         &["audience", "put", &audience],
@@ -38,10 +30,7 @@ async fn previews_report_unreadable_values_and_unset_attributes() -> Result<()> 
         &["template", "put", "typo", &template],
         &["template", "preview", "typo"],
     ] {
-        says(
-            &cli.ends(0, command).await?,
-            "did you mean `customer.plan`?",
-        )?;
+        says(&cli.ends(0, command).await?, "did you mean `customer.plan`?")?;
     }
     Ok(())
 }
@@ -64,10 +53,7 @@ async fn finishing_the_upgrade_corrects_audiences_and_starts_no_journey() -> Res
     buy(&client, "ada", "200.00").await?;
     has_members(&cli, "large", &["id=ada", "id=bob"]).await?;
     for who in ["id=ada", "id=bob"] {
-        says(
-            &why(&cli, "large", who).await?.to_string(),
-            "No journey heard",
-        )?;
+        says(&why(&cli, "large", who).await?.to_string(), "No journey heard")?;
     }
     ensure!(client.put_audience(with_key, None, "test").await?.changed);
     buy(&client, "cy", "150.00").await?;

@@ -71,18 +71,12 @@ async fn migrated_executions_hear_notices_and_no_version_runs_without_its_audien
     let migrate = "journey migrate care --from 1 --to 2 --map upgraded=paying";
     let single = "execution migrate --customer id=bob --journey care --from 1 --to 2 --reason test";
     for line in [migrate, single, "journey rollback care --to 2"] {
-        says(
-            &run(1, line).await?,
-            "audience teams, which has been deleted",
-        )?;
+        says(&run(1, line).await?, "audience teams, which has been deleted")?;
     }
     put(&server, "teams", TEAMS).await?;
 
     let plan = cli.json(&words(migrate)).await?;
-    ensure!(
-        plan["executions"] == 4 && plan["move_at_once"] == 1,
-        "{plan}"
-    );
+    ensure!(plan["executions"] == 4 && plan["move_at_once"] == 1, "{plan}");
     says(&plan["losses"].to_string(), "`joins: teams` is new")?;
     says(&plan["losses"].to_string(), "already in the audience")?;
     ensure!(plan["losses"].as_array().map(Vec::len) == Some(1), "{plan}");
@@ -102,22 +96,14 @@ async fn migrated_executions_hear_notices_and_no_version_runs_without_its_audien
 
     run(0, "journey delete care").await?;
     run(0, "audience delete pro").await?;
-    for line in [
-        "journey activate care",
-        "journey deactivate care --mode hold",
-    ] {
+    for line in ["journey activate care", "journey deactivate care --mode hold"] {
         says(&run(1, line).await?, "audience pro, which has been deleted")?;
     }
     for round in 0..5 {
         put(&server, "pro", PRO).await?;
-        let (published, deleted) = tokio::join!(
-            client.publish(FIRST, "test"),
-            client.delete_audience("pro", "test")
-        );
-        ensure!(
-            published.is_ok() != deleted.is_ok(),
-            "round {round}: {published:?}, {deleted:?}"
-        );
+        let (published, deleted) =
+            tokio::join!(client.publish(FIRST, "test"), client.delete_audience("pro", "test"));
+        ensure!(published.is_ok() != deleted.is_ok(), "round {round}: {published:?}, {deleted:?}");
         run(0, "journey delete care").await?;
     }
     put(&server, "pro", PRO).await?;

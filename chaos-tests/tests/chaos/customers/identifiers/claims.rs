@@ -87,11 +87,7 @@ async fn new_identifiers_link_across_an_upgrade_an_import_an_erasure_and_a_resto
     let (copy, _) = restored(&place, Setup::default()).await?;
     run(&copy.commands(), 0, "cluster begin-restored").await?;
     let client = copy.client()?;
-    for (name, stage) in [
-        ("early", "browsing"),
-        ("past", "lost"),
-        ("live", "browsing"),
-    ] {
+    for (name, stage) in [("early", "browsing"), ("past", "lost"), ("live", "browsing")] {
         is_linked(&client, name, stage).await?;
     }
     for identifier in ["crm_id=erased", "visitor=erased"] {

@@ -55,11 +55,7 @@ pub async fn filters_follow_merges(server: &Server) -> Result<()> {
     ensure!(listed.contains(id), "{listed}");
     run(cli, "batch start hold --moved a:b --reason x --yes --wait").await?;
     ensure!(by_id(client, id).await?.status() == Status::Held);
-    run(
-        cli,
-        "batch start resume --visited b --reason x --yes --wait",
-    )
-    .await?;
+    run(cli, "batch start resume --visited b --reason x --yes --wait").await?;
 
     // A migration renames the stage that the execution was in during the merge.
     let renamed = TOUR.replace(": c,", ": sea,");

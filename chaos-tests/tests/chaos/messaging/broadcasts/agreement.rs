@@ -52,21 +52,9 @@ async fn every_report_agrees_with_the_relay() -> Result<()> {
         world.add(n).await?;
     }
     for at in 0..2 {
-        run(
-            cli,
-            0,
-            &format!("customer unsubscribe {}", key(opted_out[at])),
-        )
-        .await?;
-        run(
-            cli,
-            0,
-            &format!(
-                "customer unsubscribe {} --topic letters",
-                key(left_topic[at])
-            ),
-        )
-        .await?;
+        run(cli, 0, &format!("customer unsubscribe {}", key(opted_out[at]))).await?;
+        run(cli, 0, &format!("customer unsubscribe {} --topic letters", key(left_topic[at])))
+            .await?;
         world.welcome(capped[at]).await?;
         relay.refuse(&address(refused[at]), "550 5.1.1 no such user");
     }
@@ -110,9 +98,7 @@ async fn every_report_agrees_with_the_relay() -> Result<()> {
         agrees(&format!("the stream's {result}"), expected, async || {
             let events = world.streamed(&format!("message.{result}"));
             Ok(column(
-                events
-                    .iter()
-                    .filter(|event| event["data"]["broadcast"] == "news"),
+                events.iter().filter(|event| event["data"]["broadcast"] == "news"),
                 "/data/address",
             ))
         })
@@ -126,65 +112,35 @@ async fn every_report_agrees_with_the_relay() -> Result<()> {
 
     for &n in erased {
         client
-            .erase_customer(
-                &who(&key(n)),
-                &Command::new("ann", "test"),
-                EraseOptions::default(),
-            )
+            .erase_customer(&who(&key(n)), &Command::new("ann", "test"), EraseOptions::default())
             .await?;
         accepted.retain(|to| *to != address(n));
     }
     expected[0].clone_from(&accepted);
-    let export = world
-        .rows("export messages --journey broadcast.news --page-size 7")
-        .await?;
+    let export = world.rows("export messages --journey broadcast.news --page-size 7").await?;
     for (result, expected) in RESULTS.iter().zip(&expected) {
-        let listed = world
-            .rows(&format!("broadcast recipients news --only {result}"))
-            .await?;
-        ensure!(
-            column(&listed, "/address") == *expected,
-            "{result}: {listed:?}"
-        );
-        let exported = export
-            .iter()
-            .filter(|row| row["type"] == format!("message.{result}"));
-        ensure!(
-            column(exported, "/address") == *expected,
-            "{result}: {export:?}"
-        );
+        let listed = world.rows(&format!("broadcast recipients news --only {result}")).await?;
+        ensure!(column(&listed, "/address") == *expected, "{result}: {listed:?}");
+        let exported = export.iter().filter(|row| row["type"] == format!("message.{result}"));
+        ensure!(column(exported, "/address") == *expected, "{result}: {export:?}");
         let is_complete = |row: &Value| {
             row["subject"] == "News" && row["class"] == "broadcast" && row["template_revision"] != 0
         };
         ensure!(
-            listed
-                .iter()
-                .all(|row| row["sent_at"].is_null() || is_complete(row)),
+            listed.iter().all(|row| row["sent_at"].is_null() || is_complete(row)),
             "{listed:?}"
         );
     }
     let news = "signal.data.journey == 'broadcast.news'";
     for (name, when, expected) in [
-        (
-            "got_news",
-            format!("happened(email.sent, {news})"),
-            accepted.clone(),
-        ),
+        ("got_news", format!("happened(email.sent, {news})"), accepted.clone()),
         (
             "got_one",
             "count(email.sent, 1d) == 1".to_owned(),
             sorted([accepted.clone(), world.relayed("Welcome")].concat()),
         ),
-        (
-            "got_none",
-            "!happened(email.sent)".to_owned(),
-            of(&[opted_out, left_topic, refused]),
-        ),
-        (
-            "opened",
-            format!("happened(email.opened, 1d, {news})"),
-            of(&[clicked]),
-        ),
+        ("got_none", "!happened(email.sent)".to_owned(), of(&[opted_out, left_topic, refused])),
+        ("opened", format!("happened(email.opened, 1d, {news})"), of(&[clicked])),
     ] {
         world.save(name, &when).await?;
         world.has_members(name, &expected).await?;
@@ -197,17 +153,12 @@ async fn every_report_agrees_with_the_relay() -> Result<()> {
         ("Unsubscribe rate", 2.0 / count),
     ] {
         ensure!(
-            card[name]
-                .as_f64()
-                .is_some_and(|found| (found - expected).abs() < 0.001),
+            card[name].as_f64().is_some_and(|found| (found - expected).abs() < 0.001),
             "{name}: {card}"
         );
     }
     ensure!(world.card("welcome").await?["Sent"].as_f64() == Some(2.0));
-    ensure!(
-        review["reached"] == offered,
-        "{offered} were offered: {review}"
-    );
+    ensure!(review["reached"] == offered, "{offered} were offered: {review}");
     Ok(())
 }
 
@@ -215,21 +166,12 @@ async fn every_report_agrees_with_the_relay() -> Result<()> {
 async fn common_signals_and_consent_events_come_only_when_asked_for() -> Result<()> {
     let world = World::start().await?;
     let cli = &world.cli;
-    world
-        .shop
-        .client
-        .put_contact_policy("topics: [{ topic: letters }]", "ann")
-        .await?;
+    world.shop.client.put_contact_policy("topics: [{ topic: letters }]", "ann").await?;
     // The second email raises `email.sent`, and must not count twice in an audience that is saved later.
     for (n, keys) in [(0, ""), (1, "common_signals: true")] {
         world.add(n).await?;
         world.welcome(n).await?;
-        world
-            .save(
-                &format!("once{n}"),
-                &format!("count(email.sent, {}d) == 1", n + 1),
-            )
-            .await?;
+        world.save(&format!("once{n}"), &format!("count(email.sent, {}d) == 1", n + 1)).await?;
         world.report(keys, n, "hard_bounce").await?;
     }
     let both = [address(0), address(1)];
@@ -258,64 +200,31 @@ async fn common_signals_and_consent_events_come_only_when_asked_for() -> Result<
         ),
     ] {
         let expected = Vec::from_iter(expected.split(' ').map(str::to_owned));
-        agrees(kind, &expected, async || {
-            Ok(column(&world.streamed(kind), pointer))
-        })
-        .await?;
+        agrees(kind, &expected, async || Ok(column(&world.streamed(kind), pointer))).await?;
     }
-    let plain = column(
-        world
-            .events
-            .lock()
-            .iter()
-            .filter(|event| event["stream"] == "plain"),
-        "/type",
-    );
-    ensure!(
-        plain.iter().all(|kind| kind.starts_with("execution.")),
-        "{plain:?}"
-    );
+    let plain =
+        column(world.events.lock().iter().filter(|event| event["stream"] == "plain"), "/type");
+    ensure!(plain.iter().all(|kind| kind.starts_with("execution.")), "{plain:?}");
 
     // Rewinding a stream must not redeliver an erased customer's events.
     let command = Command::new("ann", "test");
-    world
-        .shop
-        .client
-        .erase_customer(&who(&key(0)), &command, EraseOptions::default())
-        .await?;
+    world.shop.client.erase_customer(&who(&key(0)), &command, EraseOptions::default()).await?;
     world.events.lock().clear();
     run(cli, 0, "stream rewind mail --all").await?;
     let left = [address(1), "stranger@example.org".to_owned()];
     agrees("the rewound stream", &left, async || {
-        Ok(column(
-            &world.streamed("suppression.added"),
-            "/data/address",
-        ))
+        Ok(column(&world.streamed("suppression.added"), "/data/address"))
     })
     .await?;
-    says(
-        &run(cli, 1, "customer messages visitor=m0").await?,
-        "no customer",
-    )?;
-    says(
-        &run(cli, 1, "broadcast recipients nwes").await?,
-        "no broadcast",
-    )
+    says(&run(cli, 1, "customer messages visitor=m0").await?, "no customer")?;
+    says(&run(cli, 1, "broadcast recipients nwes").await?, "no broadcast")
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_bounce_covers_everyone_who_shares_the_address() -> Result<()> {
     let world = World::start().await?;
-    for (n, to) in [address(0), address(0), format!("x{}", address(0))]
-        .iter()
-        .enumerate()
-    {
-        set(
-            &world.shop.client,
-            &key(n),
-            json!({ "plan": "pro", "email": to }),
-        )
-        .await?;
+    for (n, to) in [address(0), address(0), format!("x{}", address(0))].iter().enumerate() {
+        set(&world.shop.client, &key(n), json!({ "plan": "pro", "email": to })).await?;
     }
     let keyed = format!("email={}", address(0));
     set(&world.shop.client, &keyed, json!({ "plan": "pro" })).await?;
@@ -329,18 +238,12 @@ async fn a_bounce_covers_everyone_who_shares_the_address() -> Result<()> {
         );
     }
     world.report("", 0, "hard_bounce").await?;
-    agrees(
-        "the bounces",
-        &[address(0), "m0".into(), "m1".into()],
-        async || {
-            Ok(column(
-                &world
-                    .rows("broadcast recipients news --only bounced")
-                    .await?,
-                "/customer/value",
-            ))
-        },
-    )
+    agrees("the bounces", &[address(0), "m0".into(), "m1".into()], async || {
+        Ok(column(
+            &world.rows("broadcast recipients news --only bounced").await?,
+            "/customer/value",
+        ))
+    })
     .await
 }
 
@@ -374,9 +277,7 @@ async fn a_bounce_spares_opened_emails_and_staff() -> Result<()> {
         "{ journey: dead, entry: [{ on: email.bounced }], stages: [{ stage: dead, end: lost }] }";
     publish(&world.shop.client, journey).await?;
     for n in [9, 0] {
-        world
-            .report("common_signals: true", n, "hard_bounce")
-            .await?;
+        world.report("common_signals: true", n, "hard_bounce").await?;
     }
     let [staff, reader] = [9, 0].map(|n| who(&format!("email={}", address(n))));
     until("the bounce is raised", super::WITHIN, async || {
@@ -392,46 +293,22 @@ async fn a_bounce_spares_opened_emails_and_staff() -> Result<()> {
 async fn records_outlast_a_change_of_policy_and_a_restore() -> Result<()> {
     let world = World::start().await?;
     let (client, cli) = (&world.shop.client, &world.cli);
-    client
-        .put_contact_policy("caps: [{ of: [sink], at_most: 5, within: 7d }]", "ann")
-        .await?;
+    client.put_contact_policy("caps: [{ of: [sink], at_most: 5, within: 7d }]", "ann").await?;
     publish(client, ORDER).await?;
-    world
-        .shop
-        .relay
-        .refuse(&address(9), "450 4.2.0 mailbox busy");
-    set(
-        client,
-        &key(0),
-        json!({ "email": address(0), "manager_email": address(8) }),
-    )
-    .await?;
+    world.shop.relay.refuse(&address(9), "450 4.2.0 mailbox busy");
+    set(client, &key(0), json!({ "email": address(0), "manager_email": address(8) })).await?;
     send(client, signal("shop.ordered", "1", &key(0))).await?;
-    let order = until_execution(
-        client,
-        &who(&key(0)),
-        "order",
-        "has tried the last email",
-        |e| e.owed.len() == 1 && e.owed[0].attempts > 0,
-    )
+    let order = until_execution(client, &who(&key(0)), "order", "has tried the last email", |e| {
+        e.owed.len() == 1 && e.owed[0].attempts > 0
+    })
     .await?;
-    run(
-        cli,
-        0,
-        &format!(
-            "execution skip {} {} --reason test",
-            order.id, order.owed[0].number
-        ),
-    )
-    .await?;
+    run(cli, 0, &format!("execution skip {} {} --reason test", order.id, order.owed[0].number))
+        .await?;
     client.put_contact_policy(POLICY, "ann").await?;
 
     let list = "customer messages visitor=m0";
     let accepted = world.rows(&format!("{list} --only sent")).await?;
-    ensure!(
-        column(&accepted, "/channel") == ["email", "email", "sink"],
-        "{accepted:?}"
-    );
+    ensure!(column(&accepted, "/channel") == ["email", "email", "sink"], "{accepted:?}");
     let skipped = world.rows(&format!("{list} --only skipped")).await?;
     ensure!(column(&skipped, "/address") == [address(9)], "{skipped:?}");
     let report = cli.json(&words("journey report order")).await?;
@@ -440,13 +317,7 @@ async fn records_outlast_a_change_of_policy_and_a_restore() -> Result<()> {
     // The manager's email is not tracked, so it must not lower the rates.
     ensure!(world.card("order").await?["Sent"].as_f64() == Some(1.0));
 
-    let place = world
-        .shop
-        .server
-        .scratch()
-        .join("backups")
-        .display()
-        .to_string();
+    let place = world.shop.server.scratch().join("backups").display().to_string();
     backup(&world.shop.server, &place).await?;
     let (new, _) = restored(&place, super::setup()).await?;
     run(&new.commands(), 0, "cluster begin-restored").await?;

@@ -37,18 +37,9 @@ async fn earlier_broadcasts_can_be_queried_after_a_crash_and_a_merge() -> Result
         anyhow::Ok(())
     };
     check(0).await?;
-    run(
-        &cli,
-        1,
-        "execution show --customer email=c1@example.org --journey broadcast.one",
-    )
-    .await?;
-    run(
-        &cli,
-        0,
-        "customer merge email=c0@example.org --into email=c1@example.org --reason test",
-    )
-    .await?;
+    run(&cli, 1, "execution show --customer email=c1@example.org --journey broadcast.one").await?;
+    run(&cli, 0, "customer merge email=c0@example.org --into email=c1@example.org --reason test")
+        .await?;
     run(&cli, 0, &send("three")).await?;
     check(1).await?;
     let runs = shop.client.customer(&reader, Read::default()).await?.runs;
@@ -66,10 +57,7 @@ async fn a_failed_email_is_not_retried_after_a_merge_with_someone_who_has_had_it
         run(&cli, 1, &send("one")).await?;
         shop.relay.accept_all();
         run(&cli, 0, &send("two")).await?;
-        let failed = shop
-            .client
-            .customer(&who("email=c1@example.org"), Read::default())
-            .await?;
+        let failed = shop.client.customer(&who("email=c1@example.org"), Read::default()).await?;
         let merge = format!(
             "customer merge email=c{from}@example.org --into email=c{into}@example.org --reason test"
         );
@@ -77,17 +65,10 @@ async fn a_failed_email_is_not_retried_after_a_merge_with_someone_who_has_had_it
         let id = &failed.runs[0].execution;
         let shown = cli.json(&["execution", "show", id]).await?;
         let action = &shown["failed"][0]["number"];
-        run(
-            &cli,
-            0,
-            &format!("execution retry {id} {action} --reason test"),
-        )
-        .await?;
+        run(&cli, 0, &format!("execution retry {id} {action} --reason test")).await?;
         until("the email is withdrawn", WITHIN, async || {
             let timeline = run(&cli, 0, &format!("execution timeline {id}")).await?;
-            Ok(timeline
-                .contains("merged with another recipient")
-                .then_some(()))
+            Ok(timeline.contains("merged with another recipient").then_some(()))
         })
         .await?;
         ensure!(recipients(&shop.relay) == addresses([0, 0, 1]));

@@ -15,10 +15,7 @@ cards:
 
 /// The first and last value in each row of a saved dashboard.
 async fn figures(client: &Client, name: &str) -> Result<Value> {
-    let request = wire::RunDashboardRequest {
-        name: name.to_owned(),
-        ..Default::default()
-    };
+    let request = wire::RunDashboardRequest { name: name.to_owned(), ..Default::default() };
     let mut rows = Vec::new();
     for card in client.run_dashboard(request).await?.cards {
         ensure!(card.error.is_empty(), "{}: {}", card.title, card.error);
@@ -36,19 +33,16 @@ async fn a_card_counts_broadcasts_whenever_it_was_saved() -> Result<()> {
         let (shop, cli) = shop(public, 0).await?;
         let (client, text) = (&shop.client, format!("dashboard: mail{CARDS}"));
         link_identifiers(client).await?;
-        client
-            .publish_paths("paths: all\ntouchpoints: [paid]", "", "ann")
-            .await?;
+        client.publish_paths("paths: all\ntouchpoints: [paid]", "", "ann").await?;
         add_members(client, 0..3).await?;
         set(client, "crm=7", json!({ "seats": 1 })).await?;
         if is_early {
             client.put_dashboard(&text, None, "ann").await?;
         }
         // The second broadcast archives the runs of the first, and the second purchase causes a merge.
-        for (name, buyer, amount) in [
-            ("first", "email=c0@example.org", 30),
-            ("second", "crm=7 email=c0@example.org", 5),
-        ] {
+        for (name, buyer, amount) in
+            [("first", "email=c0@example.org", 30), ("second", "crm=7 email=c0@example.org", 5)]
+        {
             let line =
                 format!("broadcast send {name} --audience pro --template news --at-most 3 --wait");
             run(&cli, 0, &line).await?;

@@ -17,25 +17,11 @@ use std::time::Duration;
 
 /// Loads a tracking URL in a member's latest email, and waits until its broadcast has counted that.
 async fn read(shop: &Shop, broadcast: &str, member: usize, path: &str) -> Result<()> {
-    let before = shop
-        .client
-        .broadcast(broadcast)
-        .await?
-        .counts
-        .unwrap_or_default()
-        .opened;
-    let mail = shop
-        .relay
-        .got()
-        .into_iter()
-        .rfind(|mail| mail.to == address(member));
+    let before = shop.client.broadcast(broadcast).await?.counts.unwrap_or_default().opened;
+    let mail = shop.relay.got().into_iter().rfind(|mail| mail.to == address(member));
     let html = mail.context("an email")?.part("text/html");
     let url = &html[html.find(path).context("a tracking URL")?..];
-    http::ask(
-        shop.server.http_address(),
-        url.split('"').next().unwrap_or_default(),
-    )
-    .await?;
+    http::ask(shop.server.http_address(), url.split('"').next().unwrap_or_default()).await?;
     until("the open is counted", WITHIN, async || {
         Ok(shop
             .client
@@ -53,20 +39,10 @@ async fn everyone_gets_a_broadcast_unless_they_are_excluded_before_it_leaves() -
     let (shop, cli) = shop(setup(), 2).await?;
     let client = &shop.client;
     for n in 2..5 {
-        set(
-            client,
-            &format!("email={}", address(n)),
-            json!({ "plan": "free" }),
-        )
-        .await?;
+        set(client, &format!("email={}", address(n)), json!({ "plan": "free" })).await?;
     }
     // One customer shares an excluded member's address, and one has none.
-    set(
-        client,
-        "crm=1",
-        json!({ "plan": "free", "email": address(0) }),
-    )
-    .await?;
+    set(client, "crm=1", json!({ "plan": "free", "email": address(0) })).await?;
     set(client, "crm=2", json!({ "plan": "free" })).await?;
     let send = "broadcast send news --everyone --template news --exclude pro --once-per-address";
     let review = cli.json(&words(send)).await?;
@@ -104,33 +80,17 @@ async fn a_resend_reaches_only_those_who_got_the_email_and_have_not_read_it() ->
     let (shop, cli) = shop(tracked, 7).await?;
     let client = &shop.client;
     link_identifiers(client).await?;
-    client
-        .put_contact_policy("topics: [{ topic: letters }]", "ann")
-        .await?;
-    run(
-        &cli,
-        0,
-        &format!("{SEND} --topic letters --at-most 7 --wait"),
-    )
-    .await?;
+    client.put_contact_policy("topics: [{ topic: letters }]", "ann").await?;
+    run(&cli, 0, &format!("{SEND} --topic letters --at-most 7 --wait")).await?;
     let resend = "broadcast send again --resend-of news";
     ensure!(cli.json(&words(resend)).await?["reached"] == 7);
 
     // Member 0 opens the email, 1 clicks, 2 is merged with 0, 3 unsubscribes from the topic, and 7 is new.
     read(&shop, "news", 0, "/mail/o/").await?;
     read(&shop, "news", 1, "/mail/c/").await?;
-    run(
-        &cli,
-        0,
-        "customer merge email=c0@example.org --into email=c2@example.org --reason test",
-    )
-    .await?;
-    run(
-        &cli,
-        0,
-        "customer unsubscribe email=c3@example.org --topic letters",
-    )
-    .await?;
+    run(&cli, 0, "customer merge email=c0@example.org --into email=c2@example.org --reason test")
+        .await?;
+    run(&cli, 0, "customer unsubscribe email=c3@example.org --topic letters").await?;
     add_members(client, 7..8).await?;
     let review = cli.json(&words(resend)).await?;
     ensure!(review["members"] == 4 && review["reached"] == 3, "{review}");
@@ -139,29 +99,17 @@ async fn a_resend_reaches_only_those_who_got_the_email_and_have_not_read_it() ->
     run(&cli, 0, "sending pause --reason test").await?;
     run(&cli, 0, &format!("{resend} --at-most 4")).await?;
     until("they have entered", WITHIN, async || {
-        Ok(client
-            .broadcast("again")
-            .await?
-            .counts
-            .filter(|counts| counts.entered == 4))
+        Ok(client.broadcast("again").await?.counts.filter(|counts| counts.entered == 4))
     })
     .await?;
     read(&shop, "news", 4, "/mail/o/").await?;
     run(&cli, 0, "sending resume").await?;
-    says(
-        &run(&cli, 0, &format!("{resend} --at-most 4 --wait")).await?,
-        "not sent again",
-    )?;
+    says(&run(&cli, 0, &format!("{resend} --at-most 4 --wait")).await?, "not sent again")?;
     ensure!(recipients(&shop.relay) == addresses((0..7).chain([5, 6])));
 
     // Opening the resend counts too.
     read(&shop, "again", 5, "/mail/o/").await?;
-    run(
-        &cli,
-        0,
-        "broadcast send last --resend-of news --at-most 2 --wait",
-    )
-    .await?;
+    run(&cli, 0, "broadcast send last --resend-of news --at-most 2 --wait").await?;
     ensure!(recipients(&shop.relay) == addresses((0..7).chain([5, 6, 6])));
     Ok(())
 }
@@ -170,44 +118,21 @@ async fn a_resend_reaches_only_those_who_got_the_email_and_have_not_read_it() ->
 async fn a_broadcast_can_be_rescheduled_until_it_starts() -> Result<()> {
     let (shop, cli) = shop(setup().with_faults(), 2).await?;
     let client = &shop.client;
-    set(
-        client,
-        "email=c1@example.org",
-        json!({ "time_zone": "America/Lima" }),
-    )
-    .await?;
-    run(
-        &cli,
-        0,
-        &format!("{SEND} --at {} --at-most 2", soon("UTC", 3_600)?),
-    )
-    .await?;
+    set(client, "email=c1@example.org", json!({ "time_zone": "America/Lima" })).await?;
+    run(&cli, 0, &format!("{SEND} --at {} --at-most 2", soon("UTC", 3_600)?)).await?;
     let reschedule = "broadcast reschedule news";
     says(
         &run(&cli, 1, &format!("{reschedule} --at 2020-01-01T09:00")).await?,
         "has already passed",
     )?;
-    run(
-        &cli,
-        0,
-        &format!("{reschedule} --at 2099-01-01T09:00 --local"),
-    )
-    .await?;
+    run(&cli, 0, &format!("{reschedule} --at 2099-01-01T09:00 --local")).await?;
     shop.server.faults()?.skip(Duration::from_secs(7_200))?;
     says(&run(&cli, 0, "broadcast show news").await?, "scheduled")?;
 
     // The rescheduled broadcast still uses local time, so the member in Lima is due five hours after the one in UTC.
-    run(
-        &cli,
-        0,
-        &format!("{reschedule} --at {}", soon("UTC", 10_800)?),
-    )
-    .await?;
+    run(&cli, 0, &format!("{reschedule} --at {}", soon("UTC", 10_800)?)).await?;
     until_news(client, "they have entered", |_, counts| counts.entered == 2).await?;
-    says(
-        &run(&cli, 1, &format!("{reschedule} --now")).await?,
-        "already started",
-    )?;
+    says(&run(&cli, 1, &format!("{reschedule} --now")).await?, "already started")?;
     shop.server.faults()?.skip(Duration::from_secs(3_600))?;
     until_news(client, "one is sent", |_, counts| counts.sent > 0).await?;
     ensure!(recipients(&shop.relay) == addresses([0]));
@@ -221,30 +146,13 @@ async fn a_resend_respects_exclusions_erasure_and_imported_history() -> Result<(
         .env("SOJOURN_LISTEN__PUBLIC_URL", "http://localhost");
     let (shop, cli) = shop(tracked, 4).await?;
     let client = &shop.client;
-    client
-        .put_audience("audience: staff\nwhen: has(customer.desk)", None, "ann")
-        .await?;
-    run(
-        &cli,
-        0,
-        &format!("{SEND} --exclude staff --at-most 4 --wait"),
-    )
-    .await?;
+    client.put_audience("audience: staff\nwhen: has(customer.desk)", None, "ann").await?;
+    run(&cli, 0, &format!("{SEND} --exclude staff --at-most 4 --wait")).await?;
 
     // Member 0 joins the staff, and member 1 is erased and returns. Another system's emails to members 2 and 4 are imported.
     set(client, "email=c0@example.org", json!({ "desk": 1 })).await?;
-    run(
-        &cli,
-        0,
-        "customer erase email=c1@example.org --reason asked --yes",
-    )
-    .await?;
-    set(
-        client,
-        "email=c1@example.org",
-        json!({ "plan": "pro", "back": true }),
-    )
-    .await?;
+    run(&cli, 0, "customer erase email=c1@example.org --reason asked --yes").await?;
+    set(client, "email=c1@example.org", json!({ "plan": "pro", "back": true })).await?;
     let folder = tempfile::tempdir()?;
     let file = folder.path().join("emails.csv");
     let rows = "email,type,time,journey\n\
@@ -252,12 +160,7 @@ async fn a_resend_respects_exclusions_erasure_and_imported_history() -> Result<(
                 c4@example.org,email.sent,2024-05-01T10:00:00Z,broadcast.news\n";
     std::fs::write(&file, rows)?;
     let flags = "--history --no-resume --yes --customer email=email --type type --time time";
-    run(
-        &cli,
-        0,
-        &format!("signal import {} {flags}", file.display()),
-    )
-    .await?;
+    run(&cli, 0, &format!("signal import {} {flags}", file.display())).await?;
     add_members(client, 4..5).await?;
 
     let resend = "broadcast send again --resend-of news";
@@ -265,12 +168,7 @@ async fn a_resend_respects_exclusions_erasure_and_imported_history() -> Result<(
         let review = cli.json(&words(&format!("{resend} {choice}"))).await?;
         ensure!(review["reached"] == reached, "{choice}: {review}");
     }
-    run(
-        &cli,
-        0,
-        &format!("{resend} --audience pro --at-most 3 --wait"),
-    )
-    .await?;
+    run(&cli, 0, &format!("{resend} --audience pro --at-most 3 --wait")).await?;
     ensure!(recipients(&shop.relay) == addresses((0..4).chain([2, 3])));
     Ok(())
 }
@@ -305,23 +203,13 @@ async fn a_waiting_email_keeps_its_address_through_many_later_batches() -> Resul
                          stages: [{ stage: done, end: done }]";
     let (shop, cli) = shop(setup(), 1).await?;
     let client = &shop.client;
-    set(
-        client,
-        "crm=1",
-        json!({ "plan": "pro", "email": address(1) }),
-    )
-    .await?;
+    set(client, "crm=1", json!({ "plan": "pro", "email": address(1) })).await?;
     publish(client, BRIEF).await?;
     run(&cli, 0, "sending pause --reason test").await?;
     run(&cli, 0, &format!("{SEND} --once-per-address --at-most 2")).await?;
     until_news(client, "they have entered", |_, counts| counts.entered == 2).await?;
     for _ in 0..12 {
-        run(
-            &cli,
-            0,
-            "audience enrol pro brief --again --at-most 2 --wait",
-        )
-        .await?;
+        run(&cli, 0, "audience enrol pro brief --again --at-most 2 --wait").await?;
     }
     set(client, "crm=1", json!({ "email": address(0) })).await?;
     run(&cli, 0, "sending resume").await?;

@@ -28,16 +28,12 @@ async fn enrol(cli: &Cli, options: &str) -> Result<Value> {
     let line = format!("audience enrol pro win_back --wait {options}");
     let batch = cli.json(&words(&line)).await?;
     ensure!(batch["state"] == "completed", "{batch}");
-    Ok(json!(
-        ["total", "done", "skipped"].map(|name| batch[name].clone())
-    ))
+    Ok(json!(["total", "done", "skipped"].map(|name| batch[name].clone())))
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn enrolling_reaches_evicted_members_once_and_ignores_per_day() -> Result<()> {
-    let evicting = setup()
-        .many_checkpoints()
-        .env("SOJOURN_LIMITS__DEDUP_SECONDS", "1");
+    let evicting = setup().many_checkpoints().env("SOJOURN_LIMITS__DEDUP_SECONDS", "1");
     let (shop, cli) = shop(evicting, 6).await?;
     let client = &shop.client;
     set(client, "email=c5@example.org", json!({ "vip": true })).await?;
@@ -45,10 +41,7 @@ async fn enrolling_reaches_evicted_members_once_and_ignores_per_day() -> Result<
     shop.server.evicts_all_but(0).await?;
     let dry = cli.json(&words("audience enrol pro win_back")).await?;
     ensure!(dry["members"] == 6 && dry["reached"] == 5, "{dry}");
-    says(
-        &run(&cli, 1, "audience enrol pro win_back --at-most 5").await?,
-        "has 6 members",
-    )?;
+    says(&run(&cli, 1, "audience enrol pro win_back --at-most 5").await?, "has 6 members")?;
     ensure!(client.batches().await?.is_empty());
 
     for _ in 0..2 {
@@ -62,10 +55,7 @@ async fn enrolling_reaches_evicted_members_once_and_ignores_per_day() -> Result<
     crate::cluster::handovers::all_settled(client).await?;
     ensure!(recipients(&shop.relay) == addresses([0, 0, 1, 2, 3, 4]));
     run(&cli, 0, "journey deactivate win_back --mode hold").await?;
-    says(
-        &run(&cli, 1, "audience enrol pro win_back --at-most 6").await?,
-        "deactivated",
-    )
+    says(&run(&cli, 1, "audience enrol pro win_back --at-most 6").await?, "deactivated")
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -76,12 +66,7 @@ async fn a_member_who_is_merged_during_an_enrolment_enters_once() -> Result<()> 
     // This journey ends immediately and allows re-entry, so only the batch's marker on the customer prevents a second entry.
     let once = "journey: once\nreentry: { mode: after_exit }\nentry: [{ on: a.b }]\nstages: [{ stage: done, end: done }]";
     publish(client, once).await?;
-    run(
-        &cli,
-        0,
-        "audience enrol pro once --at-most 12 --again --rate 1",
-    )
-    .await?;
+    run(&cli, 0, "audience enrol pro once --at-most 12 --again --rate 1").await?;
     until("one has entered", WITHIN, async || {
         Ok((client.report("once", None).await?.started > 0).then_some(()))
     })
@@ -98,10 +83,7 @@ async fn a_member_who_is_merged_during_an_enrolment_enters_once() -> Result<()> 
     }
     run(&cli, 0, "batch resume 1 --rate 100").await?;
     let counts = client.wait_for_batch(1).await?.counts.context("counts")?;
-    ensure!(
-        (counts.done, counts.skipped) == (before, 12 - before),
-        "{counts:?}"
-    );
+    ensure!((counts.done, counts.skipped) == (before, 12 - before), "{counts:?}");
     ensure!(client.report("once", None).await?.started == before);
     Ok(())
 }
@@ -112,27 +94,18 @@ async fn sending_and_member_reports_need_two_permissions_and_stopping_only_one()
     let admin = guarded.admin()?;
     prepare(&admin, 1).await?;
     publish(&admin, WIN_BACK).await?;
-    let agent = guarded
-        .token_with("default", &["executions.read", "executions.act"])
-        .await?;
+    let agent = guarded.token_with("default", &["executions.read", "executions.act"]).await?;
     let send = format!("{SEND} --at 2099-01-01T09:00 --at-most 1");
     guarded.ends(&agent, 0, &words(SEND)).await?;
-    for line in [
-        send.as_str(),
-        "audience enrol pro win_back --at-most 1",
-        "broadcast resume news",
-    ] {
-        says(
-            &guarded.ends(&agent, 1, &words(line)).await?,
-            "journeys.publish",
-        )?;
+    for line in [send.as_str(), "audience enrol pro win_back --at-most 1", "broadcast resume news"]
+    {
+        says(&guarded.ends(&agent, 1, &words(line)).await?, "journeys.publish")?;
     }
     guarded.ends(&guarded.root, 0, &words(&send)).await?;
     // A report on an audience reveals its members.
-    for (held, is_allowed) in [
-        (&["paths.read"][..], false),
-        (&["paths.read", "executions.read"], true),
-    ] {
+    for (held, is_allowed) in
+        [(&["paths.read"][..], false), (&["paths.read", "executions.read"], true)]
+    {
         let reader = guarded.client(&guarded.token_with("default", held).await?)?;
         let report = |audience| reader.path_report_within("summary", "{}", Paths::All, audience);
         report(None).await?;
@@ -146,12 +119,7 @@ async fn sending_and_member_reports_need_two_permissions_and_stopping_only_one()
     let elsewhere = admin.with_workspace("other");
     ensure!(elsewhere.broadcasts().await?.is_empty());
     ensure!(elsewhere.cancel_broadcast("news", "ann").await.is_err());
-    says(
-        &guarded
-            .ends(&agent, 0, &words("broadcast cancel news"))
-            .await?,
-        "cancelled",
-    )
+    says(&guarded.ends(&agent, 0, &words("broadcast cancel news")).await?, "cancelled")
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

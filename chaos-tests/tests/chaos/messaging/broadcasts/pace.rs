@@ -58,12 +58,7 @@ async fn urgent_email_goes_before_journeys_and_journeys_before_a_broadcast() -> 
     shop.relay.stall(None);
     ensure!(sent(&shop.client).await?.sent == 80);
     shop.settled("ann", "signup").await?;
-    let subjects: Vec<_> = shop
-        .relay
-        .got()
-        .iter()
-        .map(|m| m.header("Subject"))
-        .collect();
+    let subjects: Vec<_> = shop.relay.got().iter().map(|m| m.header("Subject")).collect();
     ensure!(subjects.len() == 85);
     // The urgent Terms email must follow the Welcome email, so Welcome inherits its priority.
     ensure!(
@@ -92,11 +87,7 @@ async fn a_relay_that_accepts_14_emails_a_second_refuses_few() -> Result<()> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_receipt_does_not_overtake_its_own_executions_queued_email() -> Result<()> {
     let (shop, cli) = shop(setup().env("SOJOURN_EMAIL__CONNECTIONS", "1"), 3).await?;
-    publish(
-        &shop.client,
-        &URGENT.replace("sales@example.org", "'{{ customer.email }}'"),
-    )
-    .await?;
+    publish(&shop.client, &URGENT.replace("sales@example.org", "'{{ customer.email }}'")).await?;
     shop.relay.stall(Some(Step::End));
     run(&cli, 0, &format!("{SEND} --at-most 3")).await?;
     until_waiting(&shop, 2).await?;
@@ -107,9 +98,6 @@ async fn a_receipt_does_not_overtake_its_own_executions_queued_email() -> Result
     shop.relay.stall(None);
     sent(&shop.client).await?;
     let subjects = Vec::from_iter(shop.relay.got().iter().map(|m| m.header("Subject")));
-    ensure!(
-        subjects == ["News", "Sale", "Receipt", "News", "News"],
-        "{subjects:?}"
-    );
+    ensure!(subjects == ["News", "Sale", "Receipt", "News", "News"], "{subjects:?}");
     Ok(())
 }

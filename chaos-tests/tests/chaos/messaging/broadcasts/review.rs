@@ -30,12 +30,9 @@ const PERSONAL: &str = "Subject: News for {{ customer.name }}\n\n[Unsubscribe](u
 /// The counts of a review's `excluded` or `notes`, by code.
 fn by_code(rows: &Value) -> Value {
     let rows = rows.as_array().into_iter().flatten();
-    Value::from_iter(rows.map(|row| {
-        (
-            row["code"].as_str().unwrap_or_default(),
-            row["count"].clone(),
-        )
-    }))
+    Value::from_iter(
+        rows.map(|row| (row["code"].as_str().unwrap_or_default(), row["count"].clone())),
+    )
 }
 
 /// Adds a member. `obstacle` is the code of the reason why they cannot be emailed, or empty.
@@ -53,19 +50,11 @@ async fn add(shop: &Shop, n: usize, to: &str, obstacle: &str) -> Result<()> {
     }
     set(&shop.client, &who, attributes).await?;
     match obstacle {
-        "cap" => send(&shop.client, signal("shop.paid", "paid", &who))
-            .await
-            .map(drop),
-        "suppressed" => run(&cli, 0, &format!("suppression add {to}"))
-            .await
-            .map(drop),
-        "topic" => run(
-            &cli,
-            0,
-            &format!("customer unsubscribe {who} --topic letters"),
-        )
-        .await
-        .map(drop),
+        "cap" => send(&shop.client, signal("shop.paid", "paid", &who)).await.map(drop),
+        "suppressed" => run(&cli, 0, &format!("suppression add {to}")).await.map(drop),
+        "topic" => {
+            run(&cli, 0, &format!("customer unsubscribe {who} --topic letters")).await.map(drop)
+        }
         _ => Ok(()),
     }
 }
@@ -102,16 +91,8 @@ async fn the_relay_gets_exactly_the_members_whom_the_review_counts() -> Result<(
             let kind = random.random_range(0..14_usize).saturating_sub(6);
             // Only the first four kinds of member share addresses, because the other exclusions would affect everyone at an
             // address.
-            let to = super::address(if kind < 4 {
-                random.random_range(100..112)
-            } else {
-                n
-            });
-            let written = if random.random_bool(0.3) {
-                to.to_uppercase()
-            } else {
-                to.clone()
-            };
+            let to = super::address(if kind < 4 { random.random_range(100..112) } else { n });
+            let written = if random.random_bool(0.3) { to.to_uppercase() } else { to.clone() };
             add(&shop, n, &written, obstacles[kind]).await?;
             match obstacles[kind] {
                 "" if is_once && expected.contains(&to) => {
@@ -124,10 +105,8 @@ async fn the_relay_gets_exactly_the_members_whom_the_review_counts() -> Result<(
         all_settled(client).await?;
         let receipts = shop.relay.count();
 
-        let line = format!(
-            "{SEND} --topic letters{}",
-            if is_once { " --once-per-address" } else { "" }
-        );
+        let line =
+            format!("{SEND} --topic letters{}", if is_once { " --once-per-address" } else { "" });
         let review = cli.json(&words(&line)).await?;
         ensure!(
             review["reached"] == expected.len() && by_code(&review["excluded"]) == json!(excluded),
@@ -135,19 +114,13 @@ async fn the_relay_gets_exactly_the_members_whom_the_review_counts() -> Result<(
         );
         run(&cli, 0, &format!("{line} --at-most 40")).await?;
         // Emails that cannot be rendered are retried for some minutes.
-        let retried: u64 = obstacles[2..4]
-            .iter()
-            .filter_map(|code| excluded.get(code))
-            .sum();
+        let retried: u64 = obstacles[2..4].iter().filter_map(|code| excluded.get(code)).sum();
         until_news(client, "the others have results", |_, c| {
             c.sent >= expected.len() as u64 && c.waiting <= retried
         })
         .await?;
-        let mut got = Vec::from_iter(
-            shop.relay.got()[receipts..]
-                .iter()
-                .map(|mail| mail.to.to_lowercase()),
-        );
+        let mut got =
+            Vec::from_iter(shop.relay.got()[receipts..].iter().map(|mail| mail.to.to_lowercase()));
         got.sort();
         expected.sort();
         ensure!(got == expected, "seed {seed}: {got:?}, not {expected:?}");
@@ -166,31 +139,15 @@ async fn all_reviews_know_a_cap_that_would_postpone_a_broadcast_for_too_long() -
     let cap = |rest: &str| format!("caps: [{{ of: email, at_most: 1, {rest} }}]");
     client.put_contact_policy(&cap("within: 2d"), "ann").await?;
     let show = "customer show email=c0@example.org";
-    says(
-        &run(&cli, 0, show).await?,
-        "cannot be emailed: over a frequency cap",
-    )?;
+    says(&run(&cli, 0, show).await?, "cannot be emailed: over a frequency cap")?;
     let review = cli.json(&words("audience enrol pro welcome")).await?;
-    ensure!(
-        review["reached"] == 2 && by_code(&review["notes"]) == json!({ "cap": 1 }),
-        "{review}"
-    );
-    let file = shop
-        .server
-        .scratch()
-        .join("people.csv")
-        .display()
-        .to_string();
-    std::fs::write(
-        &file,
-        "email\nc0@example.org\nc1@example.org\nnew@example.org\n",
-    )?;
+    ensure!(review["reached"] == 2 && by_code(&review["notes"]) == json!({ "cap": 1 }), "{review}");
+    let file = shop.server.scratch().join("people.csv").display().to_string();
+    std::fs::write(&file, "email\nc0@example.org\nc1@example.org\nnew@example.org\n")?;
     let enrol = ["customer", "enrol", "welcome", &file, "--dry-run"];
     ensure!(cli.json(&enrol).await?["contacted"] == 2);
 
-    client
-        .put_contact_policy(&cap("within: 12h, postpone: true"), "ann")
-        .await?;
+    client.put_contact_policy(&cap("within: 12h, postpone: true"), "ann").await?;
     says(&run(&cli, 0, show).await?, "can be emailed from")?;
     let review = cli.json(&words(SEND)).await?;
     ensure!(
@@ -198,9 +155,7 @@ async fn all_reviews_know_a_cap_that_would_postpone_a_broadcast_for_too_long() -
         "{review}"
     );
 
-    client
-        .put_contact_policy(&cap("within: 2d, postpone: true"), "ann")
-        .await?;
+    client.put_contact_policy(&cap("within: 2d, postpone: true"), "ann").await?;
     ensure!(cli.json(&words(SEND)).await?["reached"] == 1);
     run(&cli, 0, &format!("{SEND} --at-most 2")).await?;
     let counts = sent(client).await?;
@@ -251,29 +206,16 @@ async fn readers_get_the_closest_language_and_unusable_values_are_noted() -> Res
     }
     let twin = json!({ "plan": "pro", "email": "c9@example.org", "time_zone": "UTC" });
     set(&shop.client, "crm=twin", twin).await?;
-    let review = cli
-        .json(&words(&format!("{SEND} --at 2099-01-05T09:00 --local")))
-        .await?;
+    let review = cli.json(&words(&format!("{SEND} --at 2099-01-05T09:00 --local"))).await?;
     let notes =
         json!({ "unusable_zone": 1, "no_zone": 1, "unusable_language": 1, "shared_address": 1 });
-    ensure!(
-        review["reached"] == 11 && by_code(&review["notes"]) == notes,
-        "{review}"
-    );
+    ensure!(review["reached"] == 11 && by_code(&review["notes"]) == notes, "{review}");
 
-    run(
-        &cli,
-        0,
-        &format!("{SEND} --once-per-address --at-most 11 --wait"),
-    )
-    .await?;
+    run(&cli, 0, &format!("{SEND} --once-per-address --at-most 11 --wait")).await?;
     let mut mails = shop.relay.got();
     mails.sort_by_key(|mail| mail.to.clone());
     let subjects = Vec::from_iter(mails.iter().map(|mail| mail.header("Subject")));
-    ensure!(
-        subjects == readers.map(|(_, subject)| subject),
-        "{subjects:?}"
-    );
+    ensure!(subjects == readers.map(|(_, subject)| subject), "{subjects:?}");
     Ok(())
 }
 
@@ -283,17 +225,11 @@ async fn reviews_count_postponed_messages_and_values_that_a_journey_prints() -> 
     let (client, who) = (&shop.client, "email=c0@example.org");
     publish(
         client,
-        &WELCOME.replace(
-            "template: news",
-            "subject: 'Hi {{ customer.name }}', text: x",
-        ),
+        &WELCOME.replace("template: news", "subject: 'Hi {{ customer.name }}', text: x"),
     )
     .await?;
     let review = cli.json(&words("audience enrol pro welcome")).await?;
-    ensure!(
-        by_code(&review["notes"]) == json!({ "missing_value": 1 }),
-        "{review}"
-    );
+    ensure!(by_code(&review["notes"]) == json!({ "missing_value": 1 }), "{review}");
 
     publish(client, RECEIPT).await?;
     publish(client, WELCOME).await?;
@@ -303,14 +239,10 @@ async fn reviews_count_postponed_messages_and_values_that_a_journey_prints() -> 
     all_settled(client).await?;
     ensure!(cli.json(&words(SEND)).await?["reached"] == 1);
     send(client, signal("crm.invited", "invited", who)).await?;
-    super::until(
-        "the welcome takes the next place",
-        super::WITHIN,
-        async || {
-            let review = cli.json(&words(SEND)).await?;
-            Ok((by_code(&review["excluded"]) == json!({ "cap": 1 })).then_some(()))
-        },
-    )
+    super::until("the welcome takes the next place", super::WITHIN, async || {
+        let review = cli.json(&words(SEND)).await?;
+        Ok((by_code(&review["excluded"]) == json!({ "cap": 1 })).then_some(()))
+    })
     .await
 }
 
@@ -326,12 +258,8 @@ async fn a_shared_address_gets_one_email_whichever_way_its_members_are_merged() 
         run(&cli, 0, &format!("{SEND} --once-per-address --at-most 3")).await?;
         until_news(&shop.client, "one has entered", |_, c| c.entered == 1).await?;
         for (from, into) in [(from, into), (into, 103)] {
-            run(
-                &cli,
-                0,
-                &format!("customer merge crm={from} --into crm={into} --reason test"),
-            )
-            .await?;
+            run(&cli, 0, &format!("customer merge crm={from} --into crm={into} --reason test"))
+                .await?;
         }
         run(&cli, 0, "sending resume").await?;
         sent(&shop.client).await?;
@@ -347,12 +275,7 @@ async fn members_who_move_to_an_address_before_their_turn_add_no_copy() -> Resul
     for n in 11..17 {
         add(&shop, n, &format!("c{n}@example.org"), "").await?;
     }
-    run(
-        &cli,
-        0,
-        &format!("{SEND} --once-per-address --at-most 6 --rate 1"),
-    )
-    .await?;
+    run(&cli, 0, &format!("{SEND} --once-per-address --at-most 6 --rate 1")).await?;
     until_news(&shop.client, "one is sent", |_, c| c.sent > 0).await?;
     let taken = recipients(&shop.relay).remove(0);
     for n in 11..14 {
@@ -391,20 +314,11 @@ async fn a_shared_address_gets_no_copy_from_a_waiting_email_or_a_follow_up() -> 
     add(&shop, 15, "c3@example.org", "").await?;
     let again = "broadcast send again --audience missed --template news --once-per-address";
     for (when, reached) in [
-        (
-            "happened(email.sent, signal.data.journey == 'broadcast.news')",
-            2,
-        ),
+        ("happened(email.sent, signal.data.journey == 'broadcast.news')", 2),
         ("!happened(email.sent)", 1),
         ("!happened(email.sent, signal.data.template == 'news')", 1),
-        (
-            "happened(email.sent, signal.data.template == 'news') == false",
-            1,
-        ),
-        (
-            "!happened(email.sent, signal.data.journey == 'broadcast.news')",
-            1,
-        ),
+        ("happened(email.sent, signal.data.template == 'news') == false", 1),
+        ("!happened(email.sent, signal.data.journey == 'broadcast.news')", 1),
     ] {
         let missed = json!({ "audience": "missed", "when": when }).to_string();
         shop.client.put_audience(&missed, None, "ann").await?;
@@ -437,12 +351,7 @@ async fn an_enrolments_review_follows_the_branch_that_each_member_takes() -> Res
     let (shop, cli) = shop(setup(), 3).await?;
     publish(&shop.client, BRANCHES).await?;
     for n in 0..3 {
-        set(
-            &shop.client,
-            &format!("email=c{n}@example.org"),
-            json!({ "seats": n + 1 }),
-        )
-        .await?;
+        set(&shop.client, &format!("email=c{n}@example.org"), json!({ "seats": n + 1 })).await?;
     }
     let review = cli.json(&words("audience enrol pro upsell")).await?;
     ensure!(

@@ -14,17 +14,14 @@ use sojourn_client::Client;
 /// The totals of `sent`, `opened`, `clicked` and `failed`, according to the `messages` source and to the journey's report.
 async fn totals(client: &Client) -> Result<([u64; 4], [u64; 4])> {
     let mut found = [0; 4];
-    for (total, activity) in found
-        .iter_mut()
-        .zip(["sent", "opened", "clicked", "failed"])
-    {
+    for (total, activity) in found.iter_mut().zip(["sent", "opened", "clicked", "failed"]) {
         let rows = email_events(client, activity, "journey", None).await?;
         *total = rows["order"].as_u64().unwrap_or_default();
     }
     let counts = client.report("order", None).await?.messages;
-    let counted = counts.iter().fold([0; 4], |[a, b, c, d], m| {
-        [a + m.sent, b + m.opened, c + m.clicked, d + m.failed]
-    });
+    let counted = counts
+        .iter()
+        .fold([0; 4], |[a, b, c, d], m| [a + m.sent, b + m.opened, c + m.clicked, d + m.failed]);
     Ok((found, counted))
 }
 
@@ -53,10 +50,8 @@ pub(super) async fn agrees_with_the_counts(
             .data(&json!({ "order": "a", "path": "/a" }))?
             .attributes(&json!({ "email": format!("{who}@example.org") }))?;
         send(client, ordered).await?;
-        until_execution(client, &customer(who), "order", "has failed", |e| {
-            !e.failed.is_empty()
-        })
-        .await?;
+        until_execution(client, &customer(who), "order", "has failed", |e| !e.failed.is_empty())
+            .await?;
     }
     expect_totals(client, [4, 3, 2, 3]).await?;
     let bounces = email_events(client, "failed", "message", Some("bounced")).await?;
@@ -73,14 +68,9 @@ pub(super) async fn agrees_with_the_counts(
     relay.accept_all();
     let waiting = until_execution(client, &zed, "order", "has moved", |_| true).await?;
     let (id, number) = (&waiting.id, waiting.failed[0].number);
-    run(&format!(
-        "execution retry {id} {number} --new-key --reason test"
-    ))
-    .await?;
-    until_execution(client, &zed, "order", "is sent", |e| {
-        e.owed.is_empty() && e.failed.is_empty()
-    })
-    .await?;
+    run(&format!("execution retry {id} {number} --new-key --reason test")).await?;
+    until_execution(client, &zed, "order", "is sent", |e| e.owed.is_empty() && e.failed.is_empty())
+        .await?;
     let mail = relay.got().pop().context("no email")?;
     visit(server, &mail, "GET", "c", "Phone").await?;
     let unsubscribe = mail.header("List-Unsubscribe");
@@ -92,16 +82,8 @@ pub(super) async fn agrees_with_the_counts(
     }
     // Do not compare the failures. The journey's report still includes Eve's, which another shard counted before the merge.
     let (found, counted) = totals(client).await?;
-    ensure!(
-        found == [5, 4, 3, 2] && counted[..3] == found[..3],
-        "{found:?} and {counted:?}"
-    );
-    for (outcome, total) in [
-        ("opened", 4),
-        ("clicked", 3),
-        ("unsubscribed", 1),
-        ("bounced", 0),
-    ] {
+    ensure!(found == [5, 4, 3, 2] && counted[..3] == found[..3], "{found:?} and {counted:?}");
+    for (outcome, total) in [("opened", 4), ("clicked", 3), ("unsubscribed", 1), ("bounced", 0)] {
         let found = email_events(client, "sent", "template", Some(outcome)).await?;
         ensure!(found == json!({ "thanks": total }), "{outcome}: {found}");
     }
@@ -109,9 +91,8 @@ pub(super) async fn agrees_with_the_counts(
     ensure!(sent == json!({ "order: thanks": 5 }), "{sent}");
 
     let records = run("customer messages id=zed --only clicked --json").await?;
-    let rows = records
-        .lines()
-        .filter_map(|line| serde_json::from_str::<serde_json::Value>(line).ok());
+    let rows =
+        records.lines().filter_map(|line| serde_json::from_str::<serde_json::Value>(line).ok());
     let found = Vec::from_iter(rows.map(|row| json!([row["version"], row["template"]])));
     ensure!(found == [json!([2, "thanks"])], "{records}");
 

@@ -30,22 +30,12 @@ async fn the_most_specific_rule_applies_and_mistakes_are_refused() -> Result<()>
         says(&run(&cli, 1, &format!("alert {command}")).await?, why)?;
     }
 
-    let named = [
-        "alert",
-        "recipient",
-        "add",
-        "--email",
-        "Ops <Ops@example.org>",
-    ];
+    let named = ["alert", "recipient", "add", "--email", "Ops <Ops@example.org>"];
     cli.ends(0, &named).await?;
     run(&cli, 0, "alert recipient remove --email ops@example.org").await?;
     ensure!(!run(&cli, 0, "alert settings").await?.contains('@'));
 
-    let stale = client
-        .alert_settings()
-        .await?
-        .settings
-        .context("settings")?;
+    let stale = client.alert_settings().await?.settings.context("settings")?;
     run(&cli, 0, "alert set stalled --threshold 2 --off").await?;
     let conflict = client.put_alert_settings(stale, "test").await.err();
     ensure!(conflict.is_some_and(|error| error.code() == Code::Conflict));
@@ -82,9 +72,7 @@ async fn a_recipient_can_be_an_operation_of_an_endpoint() -> Result<()> {
     let body: Value = serde_json::from_str(&request.body)?;
     says(&body["text"].to_string(), "[default] Test notification")?;
 
-    bench
-        .run(0, &format!("{add} --input channel=#typo"))
-        .await?;
+    bench.run(0, &format!("{add} --input channel=#typo")).await?;
     says(&bench.run(1, "alert test").await?, "channel_not_found")
 }
 
@@ -107,10 +95,7 @@ async fn a_sandbox_captures_its_notifications() -> Result<()> {
     }
     alert(&server.client()?.with_workspace("play"), 1, |_| true).await?;
     let inbox = cli.json(&["inbox", "list", "--workspace", "play"]).await?;
-    ensure!(
-        inbox.as_array().is_some_and(|all| all.len() == 4),
-        "{inbox}"
-    );
+    ensure!(inbox.as_array().is_some_and(|all| all.len() == 4), "{inbox}");
     ensure!(api.requests("").is_empty() && relay.got().is_empty());
     ensure!(server.client()?.alerts(true).await?.is_empty());
     Ok(())

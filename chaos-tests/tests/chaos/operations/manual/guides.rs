@@ -122,20 +122,14 @@ fn blocks(page: &str) -> Result<Vec<Block<'_>>> {
     let mut blocks = Vec::new();
     while let (Some(intro), Some(fenced)) = (parts.next(), parts.next()) {
         let (language, text) = fenced.split_once('\n').context("a block is empty")?;
-        blocks.push(Block {
-            intro: intro.trim(),
-            language,
-            text,
-        });
+        blocks.push(Block { intro: intro.trim(), language, text });
     }
     Ok(blocks)
 }
 
 fn matches(shown: &str, output: &str) -> bool {
     let lines = |text: &str| -> Vec<String> {
-        text.lines()
-            .map(|line| Vec::from_iter(line.split_whitespace()).join(" "))
-            .collect()
+        text.lines().map(|line| Vec::from_iter(line.split_whitespace()).join(" ")).collect()
     };
     lines_match(&lines(shown), &lines(output))
 }
@@ -192,12 +186,7 @@ impl Reader {
             .stdout(log.try_clone()?)
             .stderr(log)
             .spawn()?;
-        let mut reader = Reader {
-            server,
-            url: String::new(),
-            directory,
-            home,
-        };
+        let mut reader = Reader { server, url: String::new(), directory, home };
         let printed = until("the server is ready", PATIENCE, async || {
             let printed = fs::read_to_string(&log_path)?;
             ensure!(!printed.contains("error: "), "{printed}");

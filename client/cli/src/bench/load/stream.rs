@@ -33,32 +33,18 @@ impl OneStream {
         let (requests, receiver) = mpsc::unbounded_channel();
         let outgoing = UnboundedReceiverStream::new(receiver);
         let answers = match self.target {
-            Target::Server => {
-                SignalsClient::new(self.channel.clone())
-                    .stream(outgoing)
-                    .await?
-            }
-            Target::Echo => {
-                EchoClient::new(self.channel.clone())
-                    .stream(outgoing)
-                    .await?
-            }
+            Target::Server => SignalsClient::new(self.channel.clone()).stream(outgoing).await?,
+            Target::Echo => EchoClient::new(self.channel.clone()).stream(outgoing).await?,
         };
         Ok((requests, answers.into_inner()))
     }
 
     fn request(&self, number: u64, customer: usize) -> v1::StreamRequest {
-        let id = format!(
-            "{}-{}",
-            self.load.run,
-            self.ids.fetch_add(1, Ordering::Relaxed)
-        );
+        let id = format!("{}-{}", self.load.run, self.ids.fetch_add(1, Ordering::Relaxed));
         v1::StreamRequest {
             number,
             workspace: self.load.workspace.clone(),
-            signal: signal(&self.load, customer, "bench.tick", id)
-                .encode_to_vec()
-                .into(),
+            signal: signal(&self.load, customer, "bench.tick", id).encode_to_vec().into(),
         }
     }
 
@@ -68,11 +54,8 @@ impl OneStream {
         let begin = Instant::now() + self.load.warm_up;
         let end = begin + self.load.measured;
         let mut run = Run::new();
-        let mut turns: Vec<Turn> = self
-            .slots
-            .iter()
-            .map(|s| Turn::new(*s, self.step, self.customers.len()))
-            .collect();
+        let mut turns: Vec<Turn> =
+            self.slots.iter().map(|s| Turn::new(*s, self.step, self.customers.len())).collect();
         let mut started = vec![Instant::now(); turns.len()];
         let send = |number: usize, turn: &mut Turn| {
             // A failed send can be ignored, because the response stream reports the failure.

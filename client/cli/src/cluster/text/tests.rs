@@ -83,26 +83,10 @@ fn every_trouble_of_a_shard_is_shown() {
     let cases = [
         (shard(0, 1, &[1, 2], &[1, 2]), true, None),
         (shard(0, 0, &[1, 2], &[1, 2]), true, Some("without owner")),
-        (
-            shard(0, 1, &[1, 2], &[1]),
-            true,
-            Some("voters are 1, the layout says 1, 2"),
-        ),
-        (
-            closed,
-            true,
-            Some("under-replicated, 1 of 2 (closed on node 2 (host2): damaged)"),
-        ),
-        (
-            lost.clone(),
-            false,
-            Some("under-replicated, 1 of 2 (node 2 (host2) is not reachable)"),
-        ),
-        (
-            lost,
-            true,
-            Some("under-replicated, 1 of 2 (node 2 (host2) does not report a replica)"),
-        ),
+        (shard(0, 1, &[1, 2], &[1]), true, Some("voters are 1, the layout says 1, 2")),
+        (closed, true, Some("under-replicated, 1 of 2 (closed on node 2 (host2): damaged)")),
+        (lost.clone(), false, Some("under-replicated, 1 of 2 (node 2 (host2) is not reachable)")),
+        (lost, true, Some("under-replicated, 1 of 2 (node 2 (host2) does not report a replica)")),
     ];
     for (shard, reachable, expected) in cases {
         status.nodes[1].reachable = reachable;
@@ -113,19 +97,10 @@ fn every_trouble_of_a_shard_is_shown() {
 
 #[test]
 fn a_plan_is_its_moves_in_order_and_the_load_before_and_after() {
-    let load = |node, owns, replicas| v1::NodeLoad {
-        node,
-        owns,
-        replicas,
-    };
+    let load = |node, owns, replicas| v1::NodeLoad { node, owns, replicas };
     let with_moves = v1::PlanResponse {
         layout: 4,
-        moves: vec![v1::Move {
-            shard: 9,
-            add: vec![3],
-            remove: vec![1],
-            voters: vec![3, 2],
-        }],
+        moves: vec![v1::Move { shard: 9, add: vec![3], remove: vec![1], voters: vec![3, 2] }],
         before: vec![load(1, 1, 2), load(2, 1, 2)],
         after: vec![load(2, 1, 2), load(3, 1, 2)],
         node: 2,
@@ -143,18 +118,9 @@ fn a_plan_is_its_moves_in_order_and_the_load_before_and_after() {
         "",
         "Note: fewer",
     ];
-    assert_eq!(
-        plan(&with_moves, &NodeNames::of(&calm())),
-        expected.join("\n")
-    );
-    let empty = v1::PlanResponse {
-        node: 2,
-        ..Default::default()
-    };
-    assert_eq!(
-        plan(&empty, &NodeNames::of(&calm())),
-        "nothing to do, as node 2 (host2) sees it"
-    );
+    assert_eq!(plan(&with_moves, &NodeNames::of(&calm())), expected.join("\n"));
+    let empty = v1::PlanResponse { node: 2, ..Default::default() };
+    assert_eq!(plan(&empty, &NodeNames::of(&calm())), "nothing to do, as node 2 (host2) sees it");
 }
 
 #[test]
@@ -166,10 +132,7 @@ fn a_verdict_tells_what_differs_from_what_was_not_heard() {
     };
     let shard = |number, equal, replicas| v1::ShardVerdict {
         shard: number,
-        at: Some(v1::Position {
-            shard: number,
-            index: 5,
-        }),
+        at: Some(v1::Position { shard: number, index: 5 }),
         replicas,
         equal,
     };
@@ -190,10 +153,7 @@ fn a_verdict_tells_what_differs_from_what_was_not_heard() {
         "    2         5  NOT KNOWN     1  host1  aa",
         "                               2  host2  none: no answer",
     ];
-    assert_eq!(
-        verify(&answer, &NodeNames::of(&calm())).to_string(),
-        expected.join("\n")
-    );
+    assert_eq!(verify(&answer, &NodeNames::of(&calm())).to_string(), expected.join("\n"));
     assert_eq!(
         verdict(&answer),
         "NOT equal: of 3 shards, 1 differ and 1 have replicas that did not respond"
@@ -216,11 +176,7 @@ fn only_what_changed_is_shown() {
         state: v1::ChangeState::Running.into(),
         moves: 4,
         moved: 1,
-        steps: vec![v1::StepStatus {
-            shard: 1,
-            step: "catch up".into(),
-            ..Default::default()
-        }],
+        steps: vec![v1::StepStatus { shard: 1, step: "catch up".into(), ..Default::default() }],
         ..Default::default()
     });
     let expected = [

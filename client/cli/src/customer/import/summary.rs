@@ -41,9 +41,7 @@ pub(super) struct Remarks {
 }
 
 fn unwritable(error: std::io::Error) -> CliError {
-    CliError::no(format!(
-        "the file of rejected rows cannot be written: {error}"
-    ))
+    CliError::no(format!("the file of rejected rows cannot be written: {error}"))
 }
 
 fn place(row: &v1::AudienceRow) -> String {
@@ -62,11 +60,8 @@ impl Remarks {
     }
 
     fn table(&self, heading: &'static str, more: &str) -> Option<String> {
-        let mut table = Table::new(&[
-            ("line", Align::Right),
-            ("person", Align::Left),
-            (heading, Align::Left),
-        ]);
+        let mut table =
+            Table::new(&[("line", Align::Right), ("person", Align::Left), (heading, Align::Left)]);
         for row in self.first.iter().take(SHOWN) {
             table.row([place(row), row.key.clone(), row.error.clone()]);
         }
@@ -87,10 +82,7 @@ impl Summary {
         let columns = ["line", "person", "reason"].map(|name| Column::new(name, ColumnType::Text));
         let writer = rejected
             .map(|path| TableWriter::new(TableFormat::Csv, columns.into(), File::create(path)?));
-        Ok(Summary {
-            writer: writer.transpose().map_err(unwritable)?,
-            ..Summary::default()
-        })
+        Ok(Summary { writer: writer.transpose().map_err(unwritable)?, ..Summary::default() })
     }
 
     pub fn add(
@@ -98,11 +90,7 @@ impl Summary {
         mut row: v1::AudienceRow,
         result: v1::ImportResult,
     ) -> Result<(), CliError> {
-        let status = if row.error.is_empty() {
-            result.status()
-        } else {
-            ImportStatus::Rejected
-        };
+        let status = if row.error.is_empty() { result.status() } else { ImportStatus::Rejected };
         if row.error.is_empty() {
             row.error = result.reason;
         }
@@ -110,10 +98,7 @@ impl Summary {
         self.suppressed += result.suppressed.len() as u64;
         self.stay_unsubscribed += u64::from(result.stays_unsubscribed);
         for entry in result.date_entries {
-            let (count, first) = self
-                .date_entries
-                .entry(entry.journey)
-                .or_insert((0, entry.at));
+            let (count, first) = self.date_entries.entry(entry.journey).or_insert((0, entry.at));
             (*count, *first) = (*count + 1, entry.at.min(*first));
         }
         for journey in result.running_journeys {
@@ -140,11 +125,7 @@ impl Summary {
     }
 
     pub fn finish(mut self) -> Result<Summary, CliError> {
-        self.writer
-            .take()
-            .map(TableWriter::finish)
-            .transpose()
-            .map_err(unwritable)?;
+        self.writer.take().map(TableWriter::finish).transpose().map_err(unwritable)?;
         Ok(self)
     }
 
@@ -156,18 +137,8 @@ impl Summary {
         let [new, changed, unchanged, rejected] =
             [self.new, self.changed, self.unchanged, self.rejected.count].map(count);
         let [title, unsubscribed, suppressed, armed] = match is_preview {
-            true => [
-                "preview",
-                "customers to unsubscribe",
-                "addresses to suppress",
-                "to arm",
-            ],
-            false => [
-                "imported",
-                "customers unsubscribed",
-                "addresses suppressed",
-                "armed",
-            ],
+            true => ["preview", "customers to unsubscribe", "addresses to suppress", "to arm"],
+            false => ["imported", "customers unsubscribed", "addresses suppressed", "armed"],
         };
         let mut lines = vec![format!(
             "{title}: {new} new, {changed} changed, {unchanged} unchanged, {rejected} rejected"
@@ -195,20 +166,14 @@ impl Summary {
                 count(*number)
             ));
         }
-        lines.extend(
-            self.rejected
-                .table("reason", "--rejected FILE saves them all"),
-        );
+        lines.extend(self.rejected.table("reason", "--rejected FILE saves them all"));
         lines.extend(self.warnings.table("warning", "--json lists more"));
         lines.join("\n")
     }
 
     pub fn to_json(&self, dry_run: bool, columns: &[v1::AudienceColumn]) -> Value {
         let dates = self.date_entries.iter().map(|(journey, (count, first))| {
-            (
-                journey.clone(),
-                json!({ "count": count, "first": Time(*first).to_string() }),
-            )
+            (journey.clone(), json!({ "count": count, "first": Time(*first).to_string() }))
         });
         json!({
             "dry_run": dry_run,

@@ -42,15 +42,8 @@ struct Report {
 
 impl Report {
     fn local(word: &'static str, needs_attention: bool, detail: String) -> Report {
-        let response = v1::EraseRowResponse {
-            detail,
-            ..Default::default()
-        };
-        Report {
-            word,
-            needs_attention,
-            response,
-        }
+        let response = v1::EraseRowResponse { detail, ..Default::default() };
+        Report { word, needs_attention, response }
     }
 
     fn of(response: v1::EraseRowResponse) -> Report {
@@ -64,11 +57,7 @@ impl Report {
             RowOutcome::Erasing => ("erasing", false),
             RowOutcome::Unspecified => ("unknown", false),
         };
-        Report {
-            word,
-            needs_attention: !is_settled || response.needs_review,
-            response,
-        }
+        Report { word, needs_attention: !is_settled || response.needs_review, response }
     }
 
     fn print(&self, row: &ErasureRow, output: &mut Output) {
@@ -120,10 +109,8 @@ fn read(path: &Path, args: &FileArgs) -> Result<v1::ErasureList, String> {
         encoding: args.encoding.clone().unwrap_or_default(),
     });
     list.map_err(|why| {
-        why.replace("as the column", "with --column").replace(
-            "name the identifier,",
-            "name the identifier with --identifier,",
-        )
+        why.replace("as the column", "with --column")
+            .replace("name the identifier,", "name the identifier with --identifier,")
     })
 }
 
@@ -179,10 +166,7 @@ pub(super) async fn erase(
     }
     let (mut totals, mut unsettled) = (BTreeMap::<&str, u64>::new(), 0);
     for rows in list.rows.chunks(CONCURRENCY * 32) {
-        let each: Vec<_> = rows
-            .iter()
-            .map(|row| erase_row(client, args, row))
-            .collect();
+        let each: Vec<_> = rows.iter().map(|row| erase_row(client, args, row)).collect();
         let mut reports = futures_util::stream::iter(each).buffered(CONCURRENCY);
         for row in rows {
             let Some(report) = reports.next().await else {

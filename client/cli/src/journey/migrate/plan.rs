@@ -50,11 +50,8 @@ fn timers(plan: &v1::PlanMigrationResponse) -> String {
     if plan.timers.is_empty() {
         return String::new();
     }
-    let mut table = Table::new(&[
-        ("stage", Align::Left),
-        ("timer", Align::Left),
-        ("executions", Align::Left),
-    ]);
+    let mut table =
+        Table::new(&[("stage", Align::Left), ("timer", Align::Left), ("executions", Align::Left)]);
     for timer in &plan.timers {
         let fates = [
             (timer.kept, "kept"),
@@ -64,15 +61,10 @@ fn timers(plan: &v1::PlanMigrationResponse) -> String {
             (timer.dropped, "dropped"),
         ];
         let fates = fates.into_iter().filter(|(number, _)| *number > 0);
-        let fates: Vec<String> = fates
-            .map(|(number, fate)| format!("{} {fate}", count(number)))
-            .collect();
+        let fates: Vec<String> =
+            fates.map(|(number, fate)| format!("{} {fate}", count(number))).collect();
         let stage = Place::parse(&timer.place).stage.unwrap_or("-");
-        table.row([
-            stage.to_owned(),
-            timer.description.clone(),
-            fates.join(", "),
-        ]);
+        table.row([stage.to_owned(), timer.description.clone(), fates.join(", ")]);
     }
     table.to_string()
 }

@@ -14,15 +14,11 @@ pub(super) fn write(
 ) -> io::Result<()> {
     let names = outline.column_names();
     // In a workbook, each cell has a type of its own.
-    let columns = names
-        .iter()
-        .map(|name| Column::new(*name, ColumnType::Text));
+    let columns = names.iter().map(|name| Column::new(*name, ColumnType::Text));
     let mut file = Vec::new();
     let mut table = TableWriter::new(TableFormat::Xlsx, columns.collect(), &mut file)?;
     while let Some(event) = next()? {
-        let cells = names
-            .iter()
-            .map(|name| event.get(name).map_or(Cell::Null, cell));
+        let cells = names.iter().map(|name| event.get(name).map_or(Cell::Null, cell));
         table.write(&cells.collect::<Vec<_>>())?;
     }
     for note in table.finish()? {
@@ -37,10 +33,7 @@ fn cell(value: &Value) -> Cell<'_> {
     let text = value.text.as_str();
     let typed = match value.kind {
         Kind::Text => None,
-        Kind::Time => text
-            .parse()
-            .ok()
-            .map(|time: Timestamp| Cell::Time(time.as_microsecond())),
+        Kind::Time => text.parse().ok().map(|time: Timestamp| Cell::Time(time.as_microsecond())),
         Kind::Int => text.parse().ok().map(Cell::Integer),
         Kind::Float => text.parse().ok().map(Cell::Float),
         Kind::Bool => text.parse().ok().map(Cell::Bool),

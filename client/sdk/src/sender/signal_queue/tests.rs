@@ -12,10 +12,7 @@ fn signal(customer: &str, id: &str) -> v1::Signal {
         id: id.into(),
         source: "t".into(),
         r#type: "a.b".into(),
-        identifiers: vec![v1::Identifier {
-            name: "id".into(),
-            value: customer.into(),
-        }],
+        identifiers: vec![v1::Identifier { name: "id".into(), value: customer.into() }],
         ..Default::default()
     }
 }
@@ -27,10 +24,7 @@ struct Fixture {
 
 impl Fixture {
     fn new() -> Fixture {
-        let mut fixture = Fixture {
-            queue: SignalQueue::default(),
-            now: Instant::now(),
-        };
+        let mut fixture = Fixture { queue: SignalQueue::default(), now: Instant::now() };
         fixture.links(&[ONE]);
         fixture
     }
@@ -70,12 +64,7 @@ impl Fixture {
 
     fn send_on(&mut self, link: LinkId) -> Vec<(u64, String)> {
         std::iter::from_fn(|| self.queue.next(link, self.now))
-            .map(|r| {
-                (
-                    r.number,
-                    v1::Signal::decode(r.signal).unwrap_or_default().id,
-                )
-            })
+            .map(|r| (r.number, v1::Signal::decode(r.signal).unwrap_or_default().id))
             .collect()
     }
 
@@ -92,16 +81,8 @@ impl Fixture {
     }
 
     fn receipt_on(&mut self, link: LinkId, number: u64) {
-        let receipt = v1::Receipt {
-            no_match: true,
-            ..Default::default()
-        };
-        self.queue.answer(
-            link,
-            number,
-            Some(v1::item_result::Result::Receipt(receipt)),
-            self.now,
-        );
+        let receipt = v1::Receipt { no_match: true, ..Default::default() };
+        self.queue.answer(link, number, Some(v1::item_result::Result::Receipt(receipt)), self.now);
     }
 
     fn error(&mut self, number: u64, code: tonic::Code) {
@@ -109,11 +90,7 @@ impl Fixture {
     }
 
     fn error_on(&mut self, link: LinkId, number: u64, code: tonic::Code) {
-        let item = v1::ItemError {
-            code: code as i32,
-            message: "no".into(),
-            ..Default::default()
-        };
+        let item = v1::ItemError { code: code as i32, message: "no".into(), ..Default::default() };
         let result = Some(v1::item_result::Result::Error(item));
         self.queue.answer(link, number, result, self.now);
     }
@@ -131,10 +108,7 @@ fn of_one_customer_one_signal_is_under_way_and_the_next_follows_its_answer() {
     let _second = fixture.add("ada", "2");
     let _other = fixture.add("bob", "3");
     let sent = fixture.send();
-    assert_eq!(
-        sent.iter().map(|(_, id)| id.as_str()).collect::<Vec<_>>(),
-        ["1", "3"]
-    );
+    assert_eq!(sent.iter().map(|(_, id)| id.as_str()).collect::<Vec<_>>(), ["1", "3"]);
     fixture.receipt(sent[0].0);
     assert!(matches!(first.try_recv(), Ok(Ok(Outcome::Done(_)))));
     assert_eq!(fixture.ids(), ["2"]);
@@ -168,10 +142,7 @@ fn the_pause_that_a_server_asks_for_is_kept() {
     let asked = Duration::from_millis(700);
     for attempts in [0, 3, 30] {
         let length = pause(attempts, Some(asked));
-        assert!(
-            length > asked && length <= asked + PAUSE_MAX,
-            "{attempts}: {length:?}"
-        );
+        assert!(length > asked && length <= asked + PAUSE_MAX, "{attempts}: {length:?}");
     }
     assert!(pause(40, None) <= PAUSE_MAX);
 }
@@ -179,10 +150,8 @@ fn the_pause_that_a_server_asks_for_is_kept() {
 #[test]
 fn what_was_under_way_when_the_connection_broke_goes_again_in_the_old_order() {
     let mut fixture = Fixture::new();
-    let answers: Vec<_> = ["a", "b", "c"]
-        .iter()
-        .map(|customer| fixture.add(customer, customer))
-        .collect();
+    let answers: Vec<_> =
+        ["a", "b", "c"].iter().map(|customer| fixture.add(customer, customer)).collect();
     let sent = fixture.send();
     fixture.receipt(sent[1].0);
     fixture.queue.broke(ONE);
@@ -215,10 +184,7 @@ fn a_deadline_of_a_follower_says_nothing_of_what_goes_before_it() {
     let sent = fixture.send();
     fixture.pass(Duration::from_secs(2));
     assert!(matches!(second.try_recv(), Ok(Err(_))), "it was not sent");
-    assert!(
-        matches!(third.try_recv(), Ok(Err(_))),
-        "nor what follows it"
-    );
+    assert!(matches!(third.try_recv(), Ok(Err(_))), "nor what follows it");
     assert!(first.try_recv().is_err(), "it is under way");
     fixture.receipt(sent[0].0);
     assert!(matches!(first.try_recv(), Ok(Ok(Outcome::Done(_)))));
@@ -241,10 +207,7 @@ fn an_unknown_signal_is_asked_after_for_a_minute_and_then_let_go() {
 fn a_deadline_before_sending_is_an_error_and_the_signal_is_not_sent() {
     let mut fixture = Fixture::new();
     let mut first = fixture.add("ada", "1");
-    fixture
-        .queue
-        .trouble
-        .set(Some(Error::new(Code::Unreachable, "no server there")));
+    fixture.queue.trouble.set(Some(Error::new(Code::Unreachable, "no server there")));
     fixture.pass(Duration::from_secs(6));
     let answer = first.try_recv();
     assert!(
@@ -298,9 +261,8 @@ fn an_overload_to_the_end_is_an_error_that_says_so() {
 #[test]
 fn the_window_holds_so_many_signals_and_so_many_bytes() {
     let mut fixture = Fixture::new();
-    let answers: Vec<_> = (0..WINDOW + 10)
-        .map(|n| fixture.add(&n.to_string(), &n.to_string()))
-        .collect();
+    let answers: Vec<_> =
+        (0..WINDOW + 10).map(|n| fixture.add(&n.to_string(), &n.to_string())).collect();
     let sent = fixture.send();
     assert_eq!(sent.len(), WINDOW);
     fixture.receipt(sent[0].0);
@@ -359,9 +321,8 @@ fn what_waits_behind_a_signal_that_was_not_taken_is_not_sent_either() {
 #[test]
 fn the_earliest_goes_first_whatever_became_ready_first() {
     let mut fixture = Fixture::new();
-    let answers: Vec<_> = (0..WINDOW)
-        .map(|n| fixture.add(&n.to_string(), &n.to_string()))
-        .collect();
+    let answers: Vec<_> =
+        (0..WINDOW).map(|n| fixture.add(&n.to_string(), &n.to_string())).collect();
     let _chained = fixture.add("0", "chained");
     let _late = fixture.add("late", "late");
     let sent = fixture.send();
@@ -382,11 +343,7 @@ fn a_late_answer_to_nothing_changes_nothing() {
 
 /// Returns a topology of two shards, owned by nodes 1 and 2, and one customer in each shard.
 fn halves() -> (View, String, String) {
-    let node = |id: u64| v1::NodeInfo {
-        id,
-        grpc: format!("n{id}:1"),
-        ..Default::default()
-    };
+    let node = |id: u64| v1::NodeInfo { id, grpc: format!("n{id}:1"), ..Default::default() };
     let view = View::of_wire(&v1::Topology {
         shards: 2,
         owners: vec![1, 2],
@@ -411,10 +368,7 @@ fn each_goes_straight_to_the_owner_and_through_others_when_that_is_not_reached()
     fixture.routes(&view, &[1, 2]);
     let _a = fixture.add(&low, "a");
     let _b = fixture.add(&high, "b");
-    assert_eq!(
-        (fixture.ids_on(1), fixture.ids_on(2)),
-        (vec!["a".into()], vec!["b".into()])
-    );
+    assert_eq!((fixture.ids_on(1), fixture.ids_on(2)), (vec!["a".into()], vec!["b".into()]));
     fixture.routes(&view, &[1]);
     fixture.queue.broke(2);
     fixture.routes(&view, &[1]);
@@ -437,22 +391,14 @@ fn the_next_of_a_customer_waits_for_the_earlier_also_when_its_shard_has_moved() 
     let moved = View::of_wire(&v1::Topology {
         shards: 2,
         owners: vec![2, 2],
-        nodes: vec![v1::NodeInfo {
-            id: 2,
-            grpc: "n2:1".into(),
-            ..Default::default()
-        }],
+        nodes: vec![v1::NodeInfo { id: 2, grpc: "n2:1".into(), ..Default::default() }],
         ..Default::default()
     });
     fixture.routes(&moved, &[1, 2]);
     assert_eq!(fixture.ids_on(2), Vec::<String>::new());
     fixture.routes(&view, &[1, 2]);
     fixture.error_on(1, sent[0].0, tonic::Code::Unavailable);
-    assert_eq!(
-        fixture.ids_on(2),
-        Vec::<String>::new(),
-        "its pause is not over"
-    );
+    assert_eq!(fixture.ids_on(2), Vec::<String>::new(), "its pause is not over");
     // The backoff ends early once another node is available.
     fixture.routes(&moved, &[1, 2]);
     let again = fixture.send_on(2);
@@ -470,10 +416,7 @@ fn who_is_no_owner_is_not_asked_again_while_there_is_another() {
     let sent = fixture.send_on(1);
     fixture.error_on(1, sent[0].0, tonic::Code::Unavailable);
     fixture.pass(PAUSE_MAX);
-    assert_eq!(
-        (fixture.ids_on(1).len(), fixture.ids_on(2)),
-        (0, vec!["1".into()])
-    );
+    assert_eq!((fixture.ids_on(1).len(), fixture.ids_on(2)), (0, vec!["1".into()]));
     // An overload error does not make the signal avoid a link, so it returns to its shard's owner.
     fixture.error_on(2, sent[0].0, tonic::Code::ResourceExhausted);
     fixture.pass(PAUSE_MAX);
@@ -526,25 +469,14 @@ fn what_the_old_owner_is_mute_about_is_soon_asked_of_the_new_one() {
     let (view, low, high) = halves();
     let mut fixture = Fixture::new();
     fixture.routes(&view, &[1, 2]);
-    let _answers = [
-        fixture.add(&low, "1"),
-        fixture.add(&low, "2"),
-        fixture.add(&high, "3"),
-    ];
-    assert_eq!(
-        (fixture.ids_on(1), fixture.ids_on(2)),
-        (vec!["1".into()], vec!["3".into()])
-    );
+    let _answers = [fixture.add(&low, "1"), fixture.add(&low, "2"), fixture.add(&high, "3")];
+    assert_eq!((fixture.ids_on(1), fixture.ids_on(2)), (vec!["1".into()], vec!["3".into()]));
     // both shards are owned by the second node now
     let moved = View::of_wire(&v1::Topology {
         shards: 2,
         owners: vec![2, 2],
         nodes: [1, 2]
-            .map(|id| v1::NodeInfo {
-                id,
-                grpc: format!("n{id}:1"),
-                ..Default::default()
-            })
+            .map(|id| v1::NodeInfo { id, grpc: format!("n{id}:1"), ..Default::default() })
             .to_vec(),
         ..Default::default()
     });
@@ -569,9 +501,5 @@ fn each_link_has_a_window_of_its_own() {
     answers.push(fixture.add(&low, "late"));
     answers.push(fixture.add(&high, "other"));
     assert_eq!(fixture.send_on(1).len(), WINDOW);
-    assert_eq!(
-        fixture.ids_on(2),
-        ["other"],
-        "a full link holds up no other"
-    );
+    assert_eq!(fixture.ids_on(2), ["other"], "a full link holds up no other");
 }

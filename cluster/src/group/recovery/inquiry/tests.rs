@@ -42,11 +42,7 @@ fn round(inquiry: &mut Inquiry, second: Option<Presence>, third: Option<Presence
 fn a_replica_that_is_behind_one_peer_supports_only_that_peer() {
     let mut inquiry = inquiry();
     for _ in 0..100 {
-        round(
-            &mut inquiry,
-            Some(follower(entry(10))),
-            Some(follower(entry(9))),
-        );
+        round(&mut inquiry, Some(follower(entry(10))), Some(follower(entry(9))));
     }
 
     assert!(inquiry.vote_condition(2).is_met_by(entry(10)));
@@ -85,10 +81,7 @@ fn time_without_a_majority_does_not_count_as_waiting() {
 fn a_peer_that_is_ahead_but_cannot_lead_does_not_block_the_group() {
     let mut inquiry = inquiry();
     for _ in 0..5 {
-        let unable = Presence {
-            cannot_stand: true,
-            ..follower(entry(10))
-        };
+        let unable = Presence { cannot_stand: true, ..follower(entry(10)) };
         round(&mut inquiry, Some(unable), Some(follower(entry(9))));
     }
 
@@ -98,10 +91,7 @@ fn a_peer_that_is_ahead_but_cannot_lead_does_not_block_the_group() {
 #[test]
 fn a_peer_that_is_still_opening_is_waited_for_however_long_it_takes() {
     let mut inquiry = inquiry();
-    let replies = [
-        (2, RollCallReply::Opening),
-        (3, RollCallReply::Present(follower(entry(9)))),
-    ];
+    let replies = [(2, RollCallReply::Opening), (3, RollCallReply::Present(follower(entry(9))))];
     for _ in 0..100 {
         inquiry.record_round(&replies, SECOND, &[BTreeSet::from([1, 2, 3])]);
     }
@@ -116,15 +106,7 @@ fn a_leader_is_not_followed_at_once_while_the_third_voter_may_have_replaced_it()
     let vote = Vote::new_committed(5, 3);
     for _ in 0..5 {
         assert!(!inquiry.may_follow(vote.leader_id));
-        round(
-            &mut inquiry,
-            None,
-            Some(Presence {
-                vote,
-                leads: true,
-                ..follower(entry(10))
-            }),
-        );
+        round(&mut inquiry, None, Some(Presence { vote, leads: true, ..follower(entry(10)) }));
     }
 
     assert!(inquiry.may_follow(vote.leader_id));
@@ -134,12 +116,7 @@ fn a_leader_is_not_followed_at_once_while_the_third_voter_may_have_replaced_it()
 fn a_leader_with_a_majority_of_its_own_makes_a_silent_node_unnecessary() {
     let mut inquiry = Inquiry::new(1, &BTreeSet::from([2, 3, 4]));
     let vote = Vote::new_committed(5, 3);
-    let supporter = || {
-        RollCallReply::Present(Presence {
-            vote,
-            ..follower(entry(10))
-        })
-    };
+    let supporter = || RollCallReply::Present(Presence { vote, ..follower(entry(10)) });
     let replies = [(2, supporter()), (3, supporter()), (4, RollCallReply::Late)];
     inquiry.record_round(&replies, SECOND, &[BTreeSet::from([1, 2, 3])]);
 
@@ -151,19 +128,10 @@ fn a_leader_with_a_majority_of_its_own_makes_a_silent_node_unnecessary() {
 fn a_leader_older_than_a_peers_vote_is_ignored() {
     let mut inquiry = inquiry();
     let deposed = Vote::new_committed(5, 2);
-    assert!(
-        !inquiry.may_follow(deposed.leader_id),
-        "nobody has been asked yet"
-    );
+    assert!(!inquiry.may_follow(deposed.leader_id), "nobody has been asked yet");
 
-    let second = Presence {
-        vote: deposed,
-        ..follower(entry(9))
-    };
-    let third = Presence {
-        vote: Vote::new(6, 3),
-        ..follower(entry(9))
-    };
+    let second = Presence { vote: deposed, ..follower(entry(9)) };
+    let third = Presence { vote: Vote::new(6, 3), ..follower(entry(9)) };
     round(&mut inquiry, Some(second), Some(third));
 
     assert!(!inquiry.may_follow(deposed.leader_id));

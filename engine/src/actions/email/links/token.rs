@@ -24,8 +24,7 @@ pub(super) fn seal(cluster_key: &[u8], kind: LinkKind, json: &str) -> Option<Str
     let mut data = json.as_bytes().to_vec();
     data.resize(data.len().next_multiple_of(PADDING_BYTES), b' ');
     let (key, nonce) = cipher(cluster_key, kind, salt)?;
-    key.seal_in_place_append_tag(nonce, Aad::empty(), &mut data)
-        .ok()?;
+    key.seal_in_place_append_tag(nonce, Aad::empty(), &mut data).ok()?;
     Some(BASE64.encode([salt, &data].concat()))
 }
 
@@ -54,8 +53,5 @@ pub(super) fn open(cluster_key: &[u8], kind: LinkKind, token: &str) -> Option<Ve
 fn cipher(cluster_key: &[u8], kind: LinkKind, salt: &[u8]) -> Option<(LessSafeKey, Nonce)> {
     let key = keyed(cluster_key, &["mail key", kind.word(), &hex::encode(salt)]);
     let key = UnboundKey::new(&CHACHA20_POLY1305, &key).ok()?;
-    Some((
-        LessSafeKey::new(key),
-        Nonce::assume_unique_for_key([0; NONCE_LEN]),
-    ))
+    Some((LessSafeKey::new(key), Nonce::assume_unique_for_key([0; NONCE_LEN])))
 }

@@ -34,10 +34,8 @@ impl Relay {
         let queue = self.limiter.state(&self.limits, now);
         let stuck = self.limiter.stuck_for();
         let health = self.health.lock();
-        let failing = health
-            .failing
-            .as_ref()
-            .filter(|(_, latest, _)| now.since(*latest) < FAILURE_REPORTED);
+        let failing =
+            health.failing.as_ref().filter(|(_, latest, _)| now.since(*latest) < FAILURE_REPORTED);
         let (failing_since, error) = match failing {
             Some((first, _, error)) => (Some(first.0), error.clone()),
             None if stuck >= STUCK => (
@@ -114,10 +112,9 @@ impl Relay {
         }
         // Only failures that affect every message open the breaker, so a few bad messages cannot hold up the rest.
         turn.ended(match error.fault {
-            Fault::Throttled | Fault::RelayDown => EndpointHealth::Failing {
-                error: text.clone(),
-                rest: Duration::ZERO,
-            },
+            Fault::Throttled | Fault::RelayDown => {
+                EndpointHealth::Failing { error: text.clone(), rest: Duration::ZERO }
+            }
             _ => EndpointHealth::Declined,
         });
         text
@@ -134,11 +131,7 @@ mod tests {
     }
 
     fn deferral(fault: Fault) -> SendError {
-        SendError {
-            fault,
-            text: "later".into(),
-            code: Some(451),
-        }
+        SendError { fault, text: "later".into(), code: Some(451) }
     }
 
     #[tokio::test(start_paused = true)]

@@ -54,11 +54,7 @@ pub(super) fn set_language(document: &mut String, language: &str, is_certain: bo
     {
         return;
     }
-    let direction = if is_right_to_left(language) {
-        "rtl"
-    } else {
-        "ltr"
-    };
+    let direction = if is_right_to_left(language) { "rtl" } else { "ltr" };
     let is_replaced = |name: &str| ["lang", "xml:lang", "dir"].contains(&name);
     let rest = root.rewrite(|attribute| is_replaced(&attribute.name).then(String::new));
     let rest = rest.trim_end_matches('>');

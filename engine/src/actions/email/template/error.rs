@@ -14,11 +14,7 @@ pub(crate) struct SyntaxError {
 
 impl SyntaxError {
     pub(super) fn new(part: Part, message: String) -> SyntaxError {
-        SyntaxError {
-            message,
-            part,
-            line: 0,
-        }
+        SyntaxError { message, part, line: 0 }
     }
 
     pub(super) fn at_line(self, line: usize) -> SyntaxError {

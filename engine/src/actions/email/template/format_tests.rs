@@ -9,26 +9,12 @@ use sojourn_proto::stored::CatalogDraft;
 #[test]
 fn an_earlier_template_keeps_its_parser_and_is_reported() {
     for (body, earlier, current, feature) in [
-        (
-            "A{% if false %}B{% endif %}",
-            "A{% if false %}B{% endif %}\n",
-            "A\n",
-            Feature::Liquid,
-        ),
-        (
-            "<html>\n\n*A*\n\n</html>",
-            "A\n",
-            "*A*\n",
-            Feature::HtmlTemplates,
-        ),
+        ("A{% if false %}B{% endif %}", "A{% if false %}B{% endif %}\n", "A\n", Feature::Liquid),
+        ("<html>\n\n*A*\n\n</html>", "A\n", "*A*\n", Feature::HtmlTemplates),
     ] {
         let text = format!("Subject: Hi\n\n{body}");
         for (liquid, expected) in [(false, earlier), (true, current)] {
-            let saved = CatalogDraft {
-                text: text.clone(),
-                liquid,
-                ..Default::default()
-            };
+            let saved = CatalogDraft { text: text.clone(), liquid, ..Default::default() };
             let content = fill_as(source::syntax_of(&saved), &text, "", "").expect(body);
             assert_eq!(content.text.as_deref(), Some(expected));
             assert_eq!(outdated(&saved).is_some(), !liquid);
@@ -40,10 +26,7 @@ fn an_earlier_template_keeps_its_parser_and_is_reported() {
 
 #[test]
 fn an_earlier_layout_has_no_language_line() {
-    let (text, layout) = (
-        "Layout: brand\nSubject: Hi\n\nA",
-        "Language: English\n{{ content }}",
-    );
+    let (text, layout) = ("Layout: brand\nSubject: Hi\n\nA", "Language: English\n{{ content }}");
     let content = fill_as(Syntax::Placeholders, text, layout, "").expect("content");
     assert_eq!(content.text.as_deref(), Some("Language: English\n\nA\n"));
 }
@@ -52,12 +35,7 @@ fn an_earlier_layout_has_no_language_line() {
 fn a_revision_is_parsed_once() {
     use std::sync::Arc;
     let library = Library::default();
-    let save = |text: &str| {
-        Arc::new(CatalogDraft {
-            text: text.to_owned(),
-            ..Default::default()
-        })
-    };
+    let save = |text: &str| Arc::new(CatalogDraft { text: text.to_owned(), ..Default::default() });
     let parsed = |saved: &Arc<CatalogDraft>| match library.parsed(saved) {
         Ok(Source::Template(template)) => template,
         other => panic!("{other:?}"),
@@ -76,11 +54,7 @@ fn a_document_that_markdown_leaves_alone_can_be_saved_at_any_level() {
 
 #[test]
 fn a_condition_on_a_value_that_templates_may_not_see_is_reported() {
-    for (value, count) in [
-        ("signal.data.paid", 1),
-        ("shop.order.paid", 1),
-        ("vars.paid", 0),
-    ] {
+    for (value, count) in [("signal.data.paid", 1), ("shop.order.paid", 1), ("vars.paid", 0)] {
         let text = format!("Subject: Hi\n\n{{% unless {value} %}}Please pay{{% endunless %}}");
         let warnings = Source::read(&text, Syntax::Liquid).expect(value).warnings();
         assert_eq!(warnings.len(), count, "{warnings:?}");

@@ -65,12 +65,7 @@ impl<'a> Sections<'a> {
                 break;
             }
         }
-        Ok(Sections {
-            syntax,
-            text,
-            values,
-            body,
-        })
+        Ok(Sections { syntax, text, values, body })
     }
 
     /// The value of a header line, unless it is missing or empty.

@@ -3,9 +3,8 @@
 use sojourn_journey::template::language::normalize;
 
 /// Languages that are written from right to left, unless the tag names another script.
-const RIGHT_TO_LEFT: [&str; 13] = [
-    "ar", "arc", "ckb", "dv", "fa", "he", "iw", "ks", "ps", "sd", "ug", "ur", "yi",
-];
+const RIGHT_TO_LEFT: [&str; 13] =
+    ["ar", "arc", "ckb", "dv", "fa", "he", "iw", "ks", "ps", "sd", "ug", "ur", "yi"];
 const RIGHT_TO_LEFT_SCRIPTS: [&str; 6] = ["Adlm", "Arab", "Hebr", "Nkoo", "Syrc", "Thaa"];
 
 /// Splits a name such as `welcome.de` into the base name and the language tag.

@@ -91,16 +91,12 @@ impl Layout {
     pub(super) fn unfilled_halves(&self) -> [String; 2] {
         let colour = self.colour.unwrap_or_default();
         let render = |marked: &Marked, text: &str| {
-            self.format
-                .render(marked, text, colour)
-                .unwrap_or_default()
-                .html
+            self.format.render(marked, text, colour).unwrap_or_default().html
         };
         match &self.body {
-            Body::Halves(halves) => halves
-                .each_ref()
-                .map(Template::written)
-                .map(|half| render(&half, &half.text)),
+            Body::Halves(halves) => {
+                halves.each_ref().map(Template::written).map(|half| render(&half, &half.text))
+            }
             Body::Whole(whole) => {
                 let marked = whole.written();
                 let slot =
@@ -114,10 +110,7 @@ impl Layout {
 
     /// The layout's HTML, with expressions left unevaluated.
     pub fn unfilled_html(&self) -> String {
-        let style = Style {
-            colour: self.colour.unwrap_or_default(),
-            right_to_left: false,
-        };
+        let style = Style { colour: self.colour.unwrap_or_default(), right_to_left: false };
         let [before, after] = self.unfilled_halves();
         self.assemble(&before, SLOT, &after, style)
     }
@@ -273,12 +266,7 @@ pub(super) fn add_preheader(document: &mut String, preheader: &str) {
 fn split_at_slot(text: &str) -> Option<(&str, &str)> {
     text.match_indices("{{").find_map(|(start, _)| {
         let is_padding = |c: char| c == '-' || c.is_whitespace();
-        let rest = text[start + 2..]
-            .trim_start_matches(is_padding)
-            .strip_prefix("content")?;
-        Some((
-            &text[..start],
-            rest.trim_start_matches(is_padding).strip_prefix("}}")?,
-        ))
+        let rest = text[start + 2..].trim_start_matches(is_padding).strip_prefix("content")?;
+        Some((&text[..start], rest.trim_start_matches(is_padding).strip_prefix("}}")?))
     })
 }

@@ -11,10 +11,7 @@ const BRAND: &str = "From: Acme <hello@acme.test>\nReply-To: help@acme.test\nCol
 /// Renders a template and its layout, in which `$` stands for a variable with this value.
 fn fill(text: &str, layout: &str, value: &str) -> Result<Content, String> {
     let content = tests::fill_as(Syntax::Liquid, text, layout, value);
-    assert_eq!(
-        content,
-        tests::fill_as(Syntax::Placeholders, text, layout, value)
-    );
+    assert_eq!(content, tests::fill_as(Syntax::Placeholders, text, layout, value));
     content
 }
 
@@ -25,9 +22,7 @@ fn email(text: &str, layout: &str, value: &str) -> Email {
         ..Header::default()
     };
     let content = fill(text, layout, value).expect(text);
-    content
-        .into_email(header, None, &Budget::default())
-        .expect(text)
+    content.into_email(header, None, &Budget::default()).expect(text)
 }
 
 #[test]
@@ -35,18 +30,10 @@ fn a_template_that_starts_with_its_subject_has_no_other_headers() {
     let text = "Subject: New lead\nFrom: $\n\n[Open](https://x.test/)";
     let expected = "<!DOCTYPE html>\n<html><body>\n<p>From: Ann</p>\n<p><a href=\"https://x.test/\">Open</a></p>\n</body></html>\n";
     let email = email(text, BRAND, "Ann");
-    assert_eq!(
-        (email.html(), &*email.from),
-        (expected, "Shop <shop@x.test>")
-    );
+    assert_eq!((email.html(), &*email.from), (expected, "Shop <shop@x.test>"));
     let warnings = fill(text, BRAND, "Ann").expect("content").warnings();
     assert!(warnings[0].contains("move it above"), "{warnings:?}");
-    assert_eq!(
-        Source::read(text, Syntax::Liquid)
-            .expect("a template")
-            .feature(),
-        None
-    );
+    assert_eq!(Source::read(text, Syntax::Liquid).expect("a template").feature(), None);
 }
 
 #[test]
@@ -83,18 +70,10 @@ fn a_layout_can_be_a_whole_document() {
 fn a_button_reads_well_in_the_text_part() {
     for (body, value, expected) in [
         ("[Go]($){.button}", "https://x.test/", "Go: https://x.test/"),
-        (
-            "[**Go!**]($){.button} today",
-            "https://x.test/",
-            "Go! https://x.test/\ntoday",
-        ),
+        ("[**Go!**]($){.button} today", "https://x.test/", "Go! https://x.test/\ntoday"),
         ("[Go]($){.button}", "javascript:alert(1)", "Go"),
         ("[Go](unsubscribe:){.button}", "", "Go (https://u.test/)"),
-        (
-            "Go {.button} `[a](b){.button}`",
-            "",
-            "Go {.button} [a](b){.button}",
-        ),
+        ("Go {.button} `[a](b){.button}`", "", "Go {.button} [a](b){.button}"),
     ] {
         let email = email(&format!("Subject: Hi\n\n{body}"), "", value);
         assert_eq!(email.text().trim_end(), expected, "{body}");
@@ -106,32 +85,17 @@ fn a_value_in_the_senders_name_never_changes_the_address() {
     for (line, value, expected) in [
         ("From: Maya", "", "Maya <hello@acme.test>"),
         ("From: maya@y.test", "", "maya@y.test"),
-        (
-            "From: \"Lee, Maya\" <m@y.test>",
-            "",
-            "\"Lee, Maya\" <m@y.test>",
-        ),
+        ("From: \"Lee, Maya\" <m@y.test>", "", "\"Lee, Maya\" <m@y.test>"),
         ("From: Maya <$>", "m@y.test", "Maya <m@y.test>"),
         ("From: Maya <$>", "", "Maya <hello@acme.test>"),
         ("From: $", " ", "Acme <hello@acme.test>"),
-        (
-            "From: $",
-            "B <b@z.test>",
-            "\"B <b@z.test>\" <hello@acme.test>",
-        ),
-        (
-            "From: $ <m@y.test>",
-            "a\r\nBcc: b",
-            "\"a Bcc: b\" <m@y.test>",
-        ),
+        ("From: $", "B <b@z.test>", "\"B <b@z.test>\" <hello@acme.test>"),
+        ("From: $ <m@y.test>", "a\r\nBcc: b", "\"a Bcc: b\" <m@y.test>"),
     ] {
         let email = email(&format!("Layout: brand\n{line}\nSubject: Hi"), BRAND, value);
         assert_eq!(email.from, expected, "{line}");
     }
-    assert_eq!(
-        email("From: Maya\nSubject: Hi", "", "").from,
-        "Maya <shop@x.test>"
-    );
+    assert_eq!(email("From: Maya\nSubject: Hi", "", "").from, "Maya <shop@x.test>");
     assert!(fill("Reply-To: $\nSubject: Hi", "", "a@x.test, b@x.test").is_err());
 }
 

@@ -53,12 +53,7 @@ impl Library {
         pictures: Texts,
         cache: Cache,
     ) -> Library {
-        Library {
-            workspace: workspace.to_owned(),
-            texts,
-            pictures,
-            cache,
-        }
+        Library { workspace: workspace.to_owned(), texts, pictures, cache }
     }
 
     /// The uploaded picture with this name.
@@ -114,9 +109,7 @@ impl Library {
             };
             let own = declared.or_else(|| self.assumed_language(name, to));
             let english = self.get(&format!("{name}.en")).is_none().then_some("en");
-            own.as_deref()
-                .or(english)
-                .is_some_and(|own| !are_siblings(own, wanted))
+            own.as_deref().or(english).is_some_and(|own| !are_siblings(own, wanted))
         };
         sibling.filter(|_| is_foreign()).or(Some(chosen))
     }
@@ -146,15 +139,10 @@ impl Library {
     pub fn parsed(&self, saved: &Arc<CatalogDraft>) -> Result<Source, String> {
         let key = (saved.workspace.clone(), saved.journey.clone());
         let mut entries = self.cache.0.lock();
-        let current = entries
-            .get(&key)
-            .filter(|entry| entry.saved.as_ptr() == Arc::as_ptr(saved));
+        let current = entries.get(&key).filter(|entry| entry.saved.as_ptr() == Arc::as_ptr(saved));
         let current = current.map(|entry| entry.parsed.clone());
         let parsed = current.unwrap_or_else(|| {
-            let entry = Entry {
-                saved: Arc::downgrade(saved),
-                parsed: Arc::default(),
-            };
+            let entry = Entry { saved: Arc::downgrade(saved), parsed: Arc::default() };
             let parsed = entry.parsed.clone();
             entries.retain(|_, entry| entry.saved.strong_count() > 0);
             entries.insert(key, entry);
@@ -167,11 +155,7 @@ impl Library {
     }
 
     fn layout(&self, name: &str, language: Option<&str>) -> Result<Arc<Layout>, String> {
-        match self
-            .choose(name, language)
-            .map(|saved| self.parsed(saved))
-            .transpose()?
-        {
+        match self.choose(name, language).map(|saved| self.parsed(saved)).transpose()? {
             Some(Source::Layout(layout)) => Ok(layout),
             Some(Source::Template(_)) | None => Err(missing_layout(name)),
         }
@@ -190,10 +174,7 @@ impl Library {
             // Choose the layout by the reader's regional tag if the language matches: a reader in Switzerland gets
             // `brand.de-CH` around `welcome.de`.
             Language::Declared(own) => {
-                let reader = to
-                    .language
-                    .as_deref()
-                    .filter(|tag| primary(tag) == own.as_str());
+                let reader = to.language.as_deref().filter(|tag| primary(tag) == own.as_str());
                 reader.or(Some(own.as_str()))
             }
             Language::Assumed(_) | Language::Unknown => to.language.as_deref(),
@@ -201,9 +182,7 @@ impl Library {
         let layout = template.layout.as_ref().map(|layout| {
             // Consider layouts for other regions only if the template is a language variant. A default template is assumed to
             // be in the same language as the default layout.
-            let closest = split_name(name)
-                .1
-                .and_then(|_| self.closest(layout, wanted, to));
+            let closest = split_name(name).1.and_then(|_| self.closest(layout, wanted, to));
             self.layout(closest.map_or(layout, |saved| &saved.journey), wanted)
         });
         template.fill(layout.transpose()?.as_deref(), &language, to, budget)
@@ -219,24 +198,20 @@ impl Library {
         if let Some(own) = split_name(name).1.or(template.language.as_deref()) {
             return Language::Declared(own.to_owned());
         }
-        self.assumed_language(name, to)
-            .map_or(Language::Unknown, Language::Assumed)
+        self.assumed_language(name, to).map_or(Language::Unknown, Language::Assumed)
     }
 
     /// The assumed language of a default template: the sender's language, unless the template has a separate variant for it.
     fn assumed_language(&self, name: &str, to: &Recipient<'_>) -> Option<String> {
-        let is_default = |tag: &String| {
-            self.choose(name, Some(tag))
-                .is_none_or(|saved| saved.journey == name)
-        };
+        let is_default =
+            |tag: &String| self.choose(name, Some(tag)).is_none_or(|saved| saved.journey == name);
         to.sender_language().filter(is_default)
     }
 
     /// Whether any language variant of a template would be sent without an unsubscribe link in either its body or its layout.
     pub fn lacks_unsubscribe_link(&self, name: &str) -> bool {
         let lacks = |saved: &Arc<CatalogDraft>| {
-            self.parsed(saved)
-                .is_ok_and(|source| !has_unsubscribe_link(&source.unfilled_html()))
+            self.parsed(saved).is_ok_and(|source| !has_unsubscribe_link(&source.unfilled_html()))
         };
         self.with_variants(name).any(|saved| {
             !is_layout(saved)
@@ -256,9 +231,7 @@ impl Library {
             Some(Ok(Source::Template(template))) => Some(template),
             _ => None,
         };
-        let layout = template
-            .as_ref()
-            .map_or_else(|| self.only_layout(), |t| t.layout.as_deref());
+        let layout = template.as_ref().map_or_else(|| self.only_layout(), |t| t.layout.as_deref());
         let layout = layout.and_then(|name| self.layout(name, language).ok());
         let (template, layout) = (template.as_deref(), layout.as_deref());
         let name = layout.and_then(|layout| layout.addresses.fixed_name());
@@ -285,9 +258,7 @@ fn first_image(library: &Library, html: &str) -> Option<String> {
     })?;
     if let Some(name) = url.strip_prefix(pictures::SCHEME) {
         // The URL is relative to the unsubscribe page, which is at `/mail/u/TOKEN`.
-        return library
-            .picture(name)
-            .map(|picture| format!("../..{}", pictures::path(picture)));
+        return library.picture(name).map(|picture| format!("../..{}", pictures::path(picture)));
     }
     let has_value = url.contains('{') || url.contains("%7B");
     (!has_value && (url.starts_with("https://") || url.starts_with("data:image/"))).then_some(url)

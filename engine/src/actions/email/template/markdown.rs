@@ -14,9 +14,7 @@ use std::borrow::Cow;
 use std::collections::BTreeSet;
 
 /// HTML elements whose content authors usually indent. Inside them, indentation does not start a Markdown code block.
-const CONTAINERS: [&str; 8] = [
-    "table", "div", "center", "section", "article", "ul", "ol", "body",
-];
+const CONTAINERS: [&str; 8] = ["table", "div", "center", "section", "article", "ul", "ol", "body"];
 
 /// How the body of a template or layout is read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -156,15 +154,8 @@ fn to_html(marked: &Marked, parsed: Vec<Event<'_>>, colour: Colour) -> Result<St
                 let after_button = text.strip_prefix(button::MARK);
                 let after_button =
                     after_button.filter(|_| button::convert_last_link(&mut events, colour));
-                marked
-                    .budget
-                    .spend(after_button.map_or(0, |_| button::BYTES))?;
-                push_autolinks(
-                    marked,
-                    &autolinks,
-                    after_button.unwrap_or(&text),
-                    &mut events,
-                )?;
+                marked.budget.spend(after_button.map_or(0, |_| button::BYTES))?;
+                push_autolinks(marked, &autolinks, after_button.unwrap_or(&text), &mut events)?;
             }
             other => events.push(other),
         }
@@ -211,9 +202,7 @@ fn push_autolinks(
             continue;
         };
         events.push(plain(&text[copied..start]));
-        events.push(Event::InlineHtml(
-            format!("<a href=\"{href}\">{label}</a>").into(),
-        ));
+        events.push(Event::InlineHtml(format!("<a href=\"{href}\">{label}</a>").into()));
         copied = start + inner.len() + 2;
     }
     events.push(plain(&text[copied..]));

@@ -17,12 +17,7 @@ pub(super) fn parse<'a>(text: &'a str, budget: &Budget) -> Result<Vec<Event<'a>>
     let events = TextMergeStream::new(Parser::new_ext(text, OPTIONS)).map(|event| {
         // Charge for every link's URL and title, because each reference-style link copies them from its definition.
         if let Event::Start(
-            Tag::Link {
-                dest_url, title, ..
-            }
-            | Tag::Image {
-                dest_url, title, ..
-            },
+            Tag::Link { dest_url, title, .. } | Tag::Image { dest_url, title, .. },
         ) = &event
         {
             budget.write(dest_url.len() + title.len())?;
@@ -42,9 +37,8 @@ fn pay_for_tree(text: &str, budget: &Budget) -> Result<(), OverBudget> {
         } else if line.contains('-') && line.bytes().all(|byte| b"|:-> \t".contains(&byte)) {
             columns = count(|byte| *byte == b'|').max(columns);
         }
-        let bullets = line
-            .bytes()
-            .take_while(|byte| matches!(byte, b' ' | b'\t' | b'>' | b')'..=b'9'));
+        let bullets =
+            line.bytes().take_while(|byte| matches!(byte, b' ' | b'\t' | b'>' | b')'..=b'9'));
         depth = bullets.filter(u8::is_ascii_whitespace).count().max(depth);
         let nodes = 1 + columns + count(u8::is_ascii_punctuation);
         budget.spend(line.len() + nodes * NODE_BYTES + depth * LEVEL_BYTES)?;

@@ -17,10 +17,7 @@ const LINES: [&str; 11] = [
 const VOID: [&str; 7] = ["br", "hr", "img", "meta", "link", "input", "col"];
 
 pub(super) fn from_html(html: &str, budget: &Budget) -> Result<String, OverBudget> {
-    let mut writer = Writer {
-        budget: budget.clone(),
-        ..Writer::default()
-    };
+    let mut writer = Writer { budget: budget.clone(), ..Writer::default() };
     for token in html::tokens(html) {
         match token {
             // Skip Outlook-only markup up to `[endif]`, because it duplicates the content for other clients.
@@ -44,11 +41,7 @@ pub(super) fn from_html(html: &str, budget: &Budget) -> Result<String, OverBudge
 
 /// Whether `c` is a blank or invisible character of the kind that emails use to fill empty cells and pad preheaders.
 fn is_spacer(c: char) -> bool {
-    c.is_whitespace()
-        || matches!(
-            c,
-            '\u{AD}' | '\u{34F}' | '\u{200B}'..='\u{200D}' | '\u{FEFF}'
-        )
+    c.is_whitespace() || matches!(c, '\u{AD}' | '\u{34F}' | '\u{200B}'..='\u{200D}' | '\u{FEFF}')
 }
 
 fn is_hiding_style(style: &str) -> bool {
@@ -131,8 +124,7 @@ impl Writer {
             ("ul" | "ol", false) => {
                 self.break_lines(if self.lists.is_empty() { 2 } else { 1 });
                 let start = tag.attribute("start").and_then(|n| n.parse().ok());
-                self.lists
-                    .push((tag.name == "ol").then(|| start.unwrap_or(1)));
+                self.lists.push((tag.name == "ol").then(|| start.unwrap_or(1)));
             }
             ("ul" | "ol", true) => {
                 self.lists.pop();
@@ -192,10 +184,7 @@ impl Writer {
     }
 
     fn word(&mut self, word: &str) -> Result<(), OverBudget> {
-        let (breaks, gap) = (
-            std::mem::take(&mut self.breaks),
-            std::mem::take(&mut self.gap),
-        );
+        let (breaks, gap) = (std::mem::take(&mut self.breaks), std::mem::take(&mut self.gap));
         self.budget.write(breaks + gap.len() + word.len())?;
         self.after_button = false;
         let label_starts = self.link.as_ref().is_some_and(|l| l.1 == self.out.len());
@@ -238,11 +227,7 @@ impl Writer {
             self.word(&format!("({href})"))?;
         } else if self.button && !is_placeholder {
             // The URL ends its line, so nothing can be mistaken for a part of it.
-            let colon = if label.ends_with([':', '.', '!', '?']) {
-                ""
-            } else {
-                ":"
-            };
+            let colon = if label.ends_with([':', '.', '!', '?']) { "" } else { ":" };
             self.out.push_str(&format!("{colon} {href}"));
             self.break_lines(1);
             self.after_button = true;

@@ -40,8 +40,7 @@ impl<'a> Recipient<'a> {
 
     /// The language of the journey or workspace.
     pub(super) fn sender_language(&self) -> Option<String> {
-        self.base
-            .language_for(&Customer::new(self.customer.key.clone()))
+        self.base.language_for(&Customer::new(self.customer.key.clone()))
     }
 
     pub(super) fn scope(&self) -> Scope<'_> {

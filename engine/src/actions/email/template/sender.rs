@@ -55,9 +55,7 @@ impl Addresses {
         let line = self.from.as_ref().filter(|line| !has_tags(&line.source))?;
         let (_, address) = name_and_address(Key::From, &line.written()).ok()?;
         let parsed = mailbox(Key::From.name(), &address).ok();
-        parsed
-            .filter(|_| !address.contains("{{"))
-            .map(|from| from.email)
+        parsed.filter(|_| !address.contains("{{")).map(|from| from.email)
     }
 
     pub fn sender(&self, values: &mut Values<'_>) -> Result<Option<Sender>, String> {

@@ -68,21 +68,13 @@ impl Source {
         let has_button = t.body.source.contains(button::MARK);
         let needs = [
             (any(template::Template::needs_liquid), Feature::Liquid),
-            (
-                t.format == Format::Document && !is_only_html(&t.body.source),
-                Feature::HtmlTemplates,
-            ),
+            (t.format == Format::Document && !is_only_html(&t.body.source), Feature::HtmlTemplates),
             (t.language.is_some(), Feature::TemplateLanguages),
             (t.has_more_headers || has_button, Feature::EmailLayouts),
-            (
-                any(template::Template::has_fallback),
-                Feature::TemplateFallback,
-            ),
+            (any(template::Template::has_fallback), Feature::TemplateFallback),
             (any(template::Template::has_json), Feature::TypedValues),
         ];
-        needs
-            .into_iter()
-            .find_map(|(is_needed, feature)| is_needed.then_some(feature))
+        needs.into_iter().find_map(|(is_needed, feature)| is_needed.then_some(feature))
     }
 
     /// Every part that can contain expressions, including header lines.
@@ -101,18 +93,12 @@ impl Source {
     pub fn unset_attributes(&self, seen: &Seen) -> Vec<String> {
         let found =
             seen.unset_attributes(self.parts().into_iter().flat_map(|part| part.expressions()));
-        found
-            .into_iter()
-            .map(|(message, help)| format!("{message}: {help}"))
-            .collect()
+        found.into_iter().map(|(message, help)| format!("{message}: {help}")).collect()
     }
 
     /// A warning if the text has a tag that only some relays replace.
     pub fn relay_tag(&self) -> Option<String> {
-        let (message, help) = self
-            .parts()
-            .into_iter()
-            .find_map(template::Template::relay_tag)?;
+        let (message, help) = self.parts().into_iter().find_map(template::Template::relay_tag)?;
         Some(format!("{message}: {help}"))
     }
 
@@ -153,11 +139,7 @@ impl Source {
             Source::Template(t) => Some(&t.subject),
             Source::Layout(_) => None,
         };
-        for expression in parts
-            .iter()
-            .chain(subject)
-            .flat_map(template::Template::expressions)
-        {
+        for expression in parts.iter().chain(subject).flat_map(template::Template::expressions) {
             for name in expression.names_alone() {
                 if name != ROUND && (name != "content" || subject.is_some()) {
                     warnings.push(format!(
@@ -185,11 +167,7 @@ impl Source {
                 warnings.push("the HTML document is read as Markdown, because it is not at the start of the message: remove the text before it".to_owned());
             }
             warnings.extend(link_warnings(&html));
-            warnings.extend(
-                part.joined_links(&marked, &html)
-                    .into_iter()
-                    .map(link_warning),
-            );
+            warnings.extend(part.joined_links(&marked, &html).into_iter().map(link_warning));
         }
         distinct(warnings.into_iter())
     }
@@ -221,9 +199,7 @@ pub(super) fn syntax_of(saved: &CatalogDraft) -> Syntax {
 }
 
 fn header(saved: &CatalogDraft, key: Key) -> Option<&str> {
-    Sections::split(&saved.text, syntax_of(saved))
-        .ok()?
-        .get(key)
+    Sections::split(&saved.text, syntax_of(saved)).ok()?.get(key)
 }
 
 /// The subject of a saved template, as it is written.
@@ -252,9 +228,7 @@ pub fn outdated(saved: &CatalogDraft) -> Option<&'static str> {
             "the tags are sent as text, along with everything between them, because an earlier version of Sojourn saved this template: edit and save it to make them work",
         );
     }
-    let body = Sections::split(&saved.text, Syntax::Placeholders)
-        .ok()?
-        .body();
+    let body = Sections::split(&saved.text, Syntax::Placeholders).ok()?.body();
     (!is_layout(saved) && document::is_document(&body) && !is_only_html(&body)).then_some(
         "the HTML document is read as Markdown, because an earlier version of Sojourn saved this template: edit and save it to send it intact",
     )

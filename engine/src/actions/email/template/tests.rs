@@ -18,9 +18,7 @@ pub(super) fn fill_as(
     let read = |text: &str| Source::read(&text.replace('$', "{{ vars.v }}"), syntax);
     let customer = Customer::new(Identifier::new("id", "ann").expect("an identifier"));
     let mut execution = preview::blank_execution(&customer, Time(0));
-    execution
-        .vars
-        .insert("v".into(), Value::String(value.into()));
+    execution.vars.insert("v".into(), Value::String(value.into()));
     let (base, library) = (Base::default(), Library::default());
     let to = Recipient::new(&customer, &execution, &base, Time(0));
     let Source::Template(template) = read(text)? else {
@@ -67,43 +65,19 @@ fn href(content: &Content) -> Option<String> {
 #[test]
 fn a_value_is_neither_markdown_nor_html() {
     for (body, value, expected) in [
-        (
-            "Hello **$**!",
-            "*Ann*",
-            "<p>Hello <strong>*Ann*</strong>!</p>",
-        ),
-        (
-            "Hello $",
-            "<b>Ann</b>",
-            "<p>Hello &lt;b&gt;Ann&lt;/b&gt;</p>",
-        ),
+        ("Hello **$**!", "*Ann*", "<p>Hello <strong>*Ann*</strong>!</p>"),
+        ("Hello $", "<b>Ann</b>", "<p>Hello &lt;b&gt;Ann&lt;/b&gt;</p>"),
         ("Hello $", "[x](http://a)", "<p>Hello [x](http://a)</p>"),
-        (
-            "Hello $",
-            "\u{FDD0}0\u{FDD1}",
-            "<p>Hello \u{FDD0}0\u{FDD1}</p>",
-        ),
+        ("Hello $", "\u{FDD0}0\u{FDD1}", "<p>Hello \u{FDD0}0\u{FDD1}</p>"),
         ("- $", "a\n\n# b", "<li>a<br><br># b</li>"),
         ("`$`", "`x`", "<code>`x`</code>"),
         ("<$>", "script", "<p>&lt;script&gt;</p>"),
         ("<div><$></div>", "script", "<div>&lt;script></div>"),
-        (
-            "<b title=\"$\">x</b>",
-            "\" onclick=\"y",
-            "title=\"&quot; onclick=&quot;y\"",
-        ),
-        (
-            "<b title=$>x</b>",
-            "a onclick=y",
-            "<b title=\"a onclick=y\">",
-        ),
+        ("<b title=\"$\">x</b>", "\" onclick=\"y", "title=\"&quot; onclick=&quot;y\""),
+        ("<b title=$>x</b>", "a onclick=y", "<b title=\"a onclick=y\">"),
         ("<div $>x</div>", "onclick=y", "<div>x</div>"),
         ("<b onclick=\"f('$')\">x</b>", "');g('", "<b>x</b>"),
-        (
-            "<b style=\"color: $\">x</b>",
-            "red;top:0",
-            "style=\"color: redtop:0\"",
-        ),
+        ("<b style=\"color: $\">x</b>", "red;top:0", "style=\"color: redtop:0\""),
     ] {
         let content = render(body, value);
         assert!(html(&content).contains(expected), "{body}: {content:?}");
@@ -113,57 +87,21 @@ fn a_value_is_neither_markdown_nor_html() {
 #[test]
 fn a_link_is_the_same_in_markdown_html_and_text() {
     for (url, value, expected) in [
-        (
-            "https://x.test/?e=$",
-            "ann+x@y.test",
-            "https://x.test/?e=ann%2Bx%40y.test",
-        ),
-        (
-            "https://x.test/$",
-            "a/b c&d",
-            "https://x.test/a%2Fb%20c%26d",
-        ),
-        (
-            "https://x.test/men's?q=$",
-            "ü",
-            "https://x.test/men's?q=%C3%BC",
-        ),
-        (
-            "https://x.test$",
-            "/men's shoes?a=1&b=2",
-            "https://x.test/men's%20shoes?a=1&b=2",
-        ),
+        ("https://x.test/?e=$", "ann+x@y.test", "https://x.test/?e=ann%2Bx%40y.test"),
+        ("https://x.test/$", "a/b c&d", "https://x.test/a%2Fb%20c%26d"),
+        ("https://x.test/men's?q=$", "ü", "https://x.test/men's?q=%C3%BC"),
+        ("https://x.test$", "/men's shoes?a=1&b=2", "https://x.test/men's%20shoes?a=1&b=2"),
         ("https://x.test/shop$", "/a/b", "https://x.test/shop/a/b"),
         ("https://x.test$", "shoes/red", "https://x.test/shoes/red"),
-        (
-            "https://x.test$",
-            "@other.test",
-            "https://x.test/@other.test",
-        ),
-        (
-            "https://x.test$",
-            ".other.test",
-            "https://x.test/.other.test",
-        ),
-        (
-            "https://$.x.test/",
-            "other.test/",
-            "https://other.test%2F.x.test/",
-        ),
+        ("https://x.test$", "@other.test", "https://x.test/@other.test"),
+        ("https://x.test$", ".other.test", "https://x.test/.other.test"),
+        ("https://$.x.test/", "other.test/", "https://other.test%2F.x.test/"),
         ("https://$", "x.test/a?b=1", "https://x.test/a?b=1"),
-        (
-            "$",
-            "https://x.test/?a=1&b=%20",
-            "https://x.test/?a=1&b=%20",
-        ),
+        ("$", "https://x.test/?a=1&b=%20", "https://x.test/?a=1&b=%20"),
         ("$/a", "https://x.test", "https://x.test/a"),
         ("$", "tel:+1 555 0100", "tel:+15550100"),
         ("tel:$", "+1 555-0100", "tel:+1555-0100"),
-        (
-            "mailto:$",
-            "ann+x@y.test?bcc=z",
-            "mailto:ann+x@y.test%3Fbcc%3Dz",
-        ),
+        ("mailto:$", "ann+x@y.test?bcc=z", "mailto:ann+x@y.test%3Fbcc%3Dz"),
     ] {
         for body in [
             format!("[Go]({url})"),
@@ -273,11 +211,7 @@ Unsubscribe (unsubscribe:)";
 fn missing_and_empty_values_are_reported_unless_they_have_a_default() {
     let content = render("Dear {{ customer.name }}, $", " ");
     assert_eq!(content.missing, ["customer.name"]);
-    assert!(
-        content
-            .check()
-            .is_err_and(|error| error.contains("| default:"))
-    );
+    assert!(content.check().is_err_and(|error| error.contains("| default:")));
     assert!(content.advice[0].starts_with("vars.v is empty"));
     let body = "Dear {{ customer.name | default: \"<you>\" }}, {{ vars.v | default: '' }}";
     let content = render(body, " ");
@@ -287,30 +221,21 @@ fn missing_and_empty_values_are_reported_unless_they_have_a_default() {
 
 #[test]
 fn a_template_starts_with_its_subject() {
-    for text in [
-        "",
-        "Hello",
-        "Subject:\n\nHello",
-        "Subject: a {{ b\n\nc",
-        "Subject: a\n\n{{ b + }}",
-    ] {
+    for text in
+        ["", "Hello", "Subject:\n\nHello", "Subject: a {{ b\n\nc", "Subject: a\n\n{{ b + }}"]
+    {
         assert!(Source::read(text, Syntax::Liquid).is_err(), "{text:?}");
     }
-    for text in [
-        "subject: Hi",
-        "\u{feff}Subject : Hi\r\n\r\nHello {{ customer.name }}",
-    ] {
+    for text in ["subject: Hi", "\u{feff}Subject : Hi\r\n\r\nHello {{ customer.name }}"] {
         assert!(Source::read(text, Syntax::Liquid).is_ok(), "{text:?}");
     }
 }
 
 #[test]
 fn an_ambiguous_date_is_sent_unchanged_with_a_warning() {
-    for (date, printed, warnings) in [
-        ("05/06/1990", "05/06/1990", 1),
-        ("1990-06-05", "05/06/1990", 0),
-        ("soon", "soon", 0),
-    ] {
+    for (date, printed, warnings) in
+        [("05/06/1990", "05/06/1990", 1), ("1990-06-05", "05/06/1990", 0), ("soon", "soon", 0)]
+    {
         let text = format!("Subject: {{{{ '{date}' | date: '%d/%m/%Y' }}}}\n\nHi");
         let content = fill_as(Syntax::Liquid, &text, "", "").expect(date);
         assert_eq!(content.subject, printed);

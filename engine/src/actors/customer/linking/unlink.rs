@@ -33,9 +33,8 @@ impl AwakeCustomer {
             Ok(links) => links,
             Err(reason) => return Ok(Answer::Refused(reason).into()),
         };
-        let revision = need(links.first(), "the link of an identifier")
-            .map_err(Reply::internal)?
-            .revision;
+        let revision =
+            need(links.first(), "the link of an identifier").map_err(Reply::internal)?.revision;
         let merge = Some(merge_to(&identifier, revision));
         let stored_links = links.iter().map(link_to).collect();
         let detached = Customer::detached(identifier, links, record.customer.consent());
@@ -72,8 +71,7 @@ impl AwakeCustomer {
         if let Ok(Response::Decision(draft)) = &mut response {
             draft.changes.add_activity(&staying);
         }
-        self.recount(response.map_err(Reply::internal)?, Some(&types))
-            .await
+        self.recount(response.map_err(Reply::internal)?, Some(&types)).await
     }
 
     pub(super) async fn detach(
@@ -125,21 +123,18 @@ impl AwakeCustomer {
                 changes.add_activity(&self.read_all(reading, &record).await?.collector.activity);
             }
             (record.customer, record.last_at) = (changes.customer.clone(), now);
-            let fill = audiences.refill(&record.customer, now, |measure| {
-                is_wanted(&measure.signal_type)
-            });
+            let fill =
+                audiences.refill(&record.customer, now, |measure| is_wanted(&measure.signal_type));
             let fill = self.refill(fill, &record).await?;
             audiences.recount(Arc::make_mut(&mut changes.customer), fill);
         }
         // The definitions may have changed during the reads.
         let newest = context.view();
         let audiences = &newest.workspace_or_empty(&self.me.workspace).audiences;
-        Ok(
-            match audiences.is_empty() || audiences.is_current(&changes.customer) {
-                true => Response::Decision(draft),
-                false => Answer::Busy.into(),
-            },
-        )
+        Ok(match audiences.is_empty() || audiences.is_current(&changes.customer) {
+            true => Response::Decision(draft),
+            false => Answer::Busy.into(),
+        })
     }
 
     pub(super) fn detached(

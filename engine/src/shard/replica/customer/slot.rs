@@ -51,17 +51,12 @@ fn head(format: u8, flags: u8, number: i64, audiences_due: Option<Time>) -> Vec<
 
 fn audiences_due_of(packed: &[u8]) -> Option<Time> {
     let (flags, _) = head_of(packed)?;
-    let due = packed
-        .get(HEAD..HEAD + 8)
-        .filter(|_| flags & AUDIENCES_DUE != 0)?;
+    let due = packed.get(HEAD..HEAD + 8).filter(|_| flags & AUDIENCES_DUE != 0)?;
     Some(Time(i64::from_le_bytes(due.try_into().ok()?)))
 }
 
 fn audiences_due(bucket: &Bucket) -> Option<Time> {
-    bucket
-        .iter()
-        .filter_map(|c| c.customer.audiences.due())
-        .min()
+    bucket.iter().filter_map(|c| c.customer.audiences.due()).min()
 }
 
 /// The length-delimited protobuf messages after a packed bucket's header, one per customer.
@@ -136,10 +131,7 @@ pub fn pack(bucket: &Bucket) -> Vec<u8> {
     for customer in bucket {
         out.reserve(USUAL_BYTES + customer.trace.bytes().len());
         // Encoding into a `Vec` cannot fail.
-        customer
-            .to_stored()
-            .encode_length_delimited(&mut out)
-            .unwrap_or_default();
+        customer.to_stored().encode_length_delimited(&mut out).unwrap_or_default();
     }
     out
 }
@@ -153,10 +145,7 @@ pub(crate) fn unpack_part(
     packed: &[u8],
     select: impl Fn(&[u8]) -> bytes::Bytes,
 ) -> Result<Bucket, Unreadable> {
-    let unreadable = |why: String| Unreadable {
-        what: "a packed customer",
-        why,
-    };
+    let unreadable = |why: String| Unreadable { what: "a packed customer", why };
     if packed.first() != Some(&FORMAT) || packed.len() < HEAD {
         return Err(unreadable(format!(
             "format {:?}, this version reads {FORMAT}",
@@ -182,10 +171,7 @@ impl Slot {
     }
 
     fn evicted_until(chain: u64, audiences_due: Option<Time>) -> Slot {
-        Slot::Evicted(
-            chain,
-            audiences_due.and_then(|due| NonZeroI64::new(due.0.max(1))),
-        )
+        Slot::Evicted(chain, audiences_due.and_then(|due| NonZeroI64::new(due.0.max(1))))
     }
 
     /// When the bucket's audience memberships must next be re-evaluated. Does not unpack the
@@ -202,10 +188,9 @@ impl Slot {
     pub fn from_bytes(bytes: &[u8]) -> Result<Slot, Unreadable> {
         match (bytes.first(), head_of(bytes)) {
             (Some(&FORMAT), Some(_)) => Ok(Slot::Packed(bytes.into())),
-            (Some(&EVICTED), Some((_, chain))) => Ok(Slot::evicted_until(
-                chain.cast_unsigned(),
-                audiences_due_of(bytes),
-            )),
+            (Some(&EVICTED), Some((_, chain))) => {
+                Ok(Slot::evicted_until(chain.cast_unsigned(), audiences_due_of(bytes)))
+            }
             (format, _) => Err(Unreadable {
                 what: "a packed customer",
                 why: format!(

@@ -15,19 +15,14 @@ fn exhaustively(audience: &Audience, customer: &Customer) -> (bool, Option<Time>
     for measure in audience.measures() {
         measure.turning_points(&customer.audiences, None, &mut times);
     }
-    let changes = times
-        .into_iter()
-        .filter(|time| *time > NOW && is_member(*time) != member);
+    let changes = times.into_iter().filter(|time| *time > NOW && is_member(*time) != member);
     (member, changes.min())
 }
 
 /// A customer whose tallies may have refunds, overflows, gaps and failed signals.
 fn customer(audience: &Audience, below: &mut impl FnMut(u64) -> i64) -> Customer {
     let mut customer = Customer::new(Identifier::new("id", "ann").unwrap());
-    let limit = Attribute {
-        value: Value::Int(below(6)),
-        occurred: NOW,
-    };
+    let limit = Attribute { value: Value::Int(below(6)), occurred: NOW };
     customer.attributes.insert("limit".to_owned(), limit);
     let ago = |days: i64| Time(NOW.0 - days * DAY);
     let record = customer.audiences.edit();
@@ -82,11 +77,7 @@ fn running_totals_find_the_same_change_as_trying_every_slot() {
             for _ in 0..100 {
                 let customer = customer(&audience, &mut below);
                 let expected = exhaustively(&audience, &customer);
-                assert_eq!(
-                    audience.assess(&customer, NOW),
-                    expected,
-                    "{when}: {customer:?}"
-                );
+                assert_eq!(audience.assess(&customer, NOW), expected, "{when}: {customer:?}");
                 changes += usize::from(expected.1.is_some());
             }
         }

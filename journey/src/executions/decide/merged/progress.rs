@@ -26,11 +26,8 @@ impl DecisionBuilder<'_> {
         if ours.name != theirs.name {
             return patterns;
         }
-        let versions = Versions {
-            migration: &Migration::default(),
-            old: version,
-            new: self.compiled,
-        };
+        let versions =
+            Versions { migration: &Migration::default(), old: version, new: self.compiled };
         for (theirs, ours) in versions.transitions(&theirs.transitions, &ours.transitions) {
             let Some(theirs) = theirs.filter(|_| !self.state.has_acted(&ours.place)) else {
                 continue;
@@ -115,9 +112,8 @@ impl DecisionBuilder<'_> {
             }
             let mut sent = ours.sent(&self.state, schedule.date);
             let by_other = theirs.sent(other, schedule.date).into_iter();
-            let by_other: Vec<u32> = by_other
-                .filter_map(|round| counterparts::round(theirs, ours, round))
-                .collect();
+            let by_other: Vec<u32> =
+                by_other.filter_map(|round| counterparts::round(theirs, ours, round)).collect();
             let mut rounds = schedule.rounds.iter().map(|(_, round)| *round);
             let latest = rounds.rfind(|round| sent.contains(round) || by_other.contains(round));
             if let Some(latest) = latest.filter(|round| !sent.contains(round)) {

@@ -47,8 +47,7 @@ impl DecisionBuilder<'_> {
             (failed.number, action)
         });
         let all = tasks.chain(failed);
-        all.filter_map(|(number, action)| Some((number, action?)))
-            .collect()
+        all.filter_map(|(number, action)| Some((number, action?))).collect()
     }
 
     /// Updates an open task to the outcomes of the new version's task with the same `await` name. Returns `None` if
@@ -65,23 +64,14 @@ impl DecisionBuilder<'_> {
             return None;
         };
         let outcomes = keys.get(OUTCOMES);
-        let outcomes = outcomes.map(|list| {
-            fill(
-                list,
-                &versions.new.base,
-                &self.scope(None),
-                &Default::default(),
-            )
-        });
+        let outcomes = outcomes
+            .map(|list| fill(list, &versions.new.base, &self.scope(None), &Default::default()));
         let outcomes = outcomes.transpose().ok()?;
         if body.remove(OUTCOMES) == outcomes {
             return None;
         }
         body.extend(outcomes.map(|outcomes| (OUTCOMES.to_owned(), outcomes)));
-        Some(Action {
-            body: Value::Map(body).to_json().into_bytes(),
-            ..action.clone()
-        })
+        Some(Action { body: Value::Map(body).to_json().into_bytes(), ..action.clone() })
     }
 }
 
@@ -96,17 +86,9 @@ fn relocated(versions: Versions<'_>, action: &Action) -> Option<Action> {
         Vec::from_iter(version.actions().filter(|a| stage_of(&a.place) == stage))
     });
     let position = before.iter().position(|a| a.place == old.place)?;
-    let in_position = after
-        .get(position)
-        .filter(|a| before.len() == after.len() && a.kind == old.kind);
-    let mut equal = in_position
-        .into_iter()
-        .chain(&after)
-        .filter(|a| text(a) == text(old));
+    let in_position =
+        after.get(position).filter(|a| before.len() == after.len() && a.kind == old.kind);
+    let mut equal = in_position.into_iter().chain(&after).filter(|a| text(a) == text(old));
     let new = equal.next().or(in_position)?;
-    Some(Action {
-        place: new.place.clone(),
-        awaited: new.awaited.clone(),
-        ..action.clone()
-    })
+    Some(Action { place: new.place.clone(), awaited: new.awaited.clone(), ..action.clone() })
 }

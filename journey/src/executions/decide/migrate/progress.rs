@@ -24,10 +24,7 @@ pub(crate) fn replay_signal(
     let ways = deciding.stage().into_iter().flat_map(|s| &s.transitions);
     for way in ways.filter(|way| places.contains(&way.place)) {
         deciding.observe_activity(way, signal);
-        let Trigger::Absent {
-            kind, after: None, ..
-        } = &way.trigger
-        else {
+        let Trigger::Absent { kind, after: None, .. } = &way.trigger else {
             deciding.observe(way, signal);
             continue;
         };
@@ -61,9 +58,7 @@ pub(super) fn with_inherited(
         [way.where_.as_ref(), way.trigger.filter(step)].map(|test| test.map(|t| t.source.clone()))
     };
     let fits = |step: usize, earlier: usize| {
-        let is_same_kind = kinds
-            .get(step)
-            .is_some_and(|k| before.get(earlier) == Some(k));
+        let is_same_kind = kinds.get(step).is_some_and(|k| before.get(earlier) == Some(k));
         is_same_kind && tests(new, step) == tests(old, earlier)
     };
     if matches!(new.trigger, Trigger::Sequence { .. }) {

@@ -54,11 +54,7 @@ enum Progress<'a> {
 impl<'a> Timed<'a> {
     fn wait(place: &'a str, kind: TimerKind, wait: &'a Wait) -> Timed<'a> {
         let timing = Timing::Wait(wait);
-        Timed {
-            place,
-            kind,
-            timing,
-        }
+        Timed { place, kind, timing }
     }
 
     fn of(transition: &'a Transition) -> Option<Timed<'a>> {
@@ -69,11 +65,7 @@ impl<'a> Timed<'a> {
             Trigger::Idle { period, .. } => (TimerKind::Absent, Timing::Wait(period)),
             _ => return None,
         };
-        Some(Timed {
-            place: &transition.place,
-            kind,
-            timing,
-        })
+        Some(Timed { place: &transition.place, kind, timing })
     }
 
     fn follows_data(&self) -> bool {
@@ -111,13 +103,7 @@ impl Transfer {
         (old, new): (&Stage, &Stage),
         filled: &Filled,
     ) -> Transfer {
-        let mut mover = Mover {
-            versions,
-            before,
-            scope,
-            filled,
-            result: Transfer::default(),
-        };
+        let mut mover = Mover { versions, before, scope, filled, result: Transfer::default() };
         let (old_journey, new_journey) = (&versions.old.deadlines, &versions.new.deadlines);
         mover.deadlines(TimerKind::JourneyDeadline, old_journey, new_journey);
         let ways = old.transitions.iter();
@@ -181,20 +167,13 @@ impl<'a> Mover<'a> {
             TimerKind::Stalled => before.stalled,
             _ if !old.follows_data() => true,
             TimerKind::JourneyDeadline => {
-                let scope = Scope {
-                    execution: Some(before),
-                    ..self.scope
-                };
+                let scope = Scope { execution: Some(before), ..self.scope };
                 let due = old.due(before.started.at, &self.versions.old.base, &scope);
                 due.is_ok_and(|due| due <= scope.now || pins::holds(before, old.place, due))
             }
             _ => before.patterns.contains_key(old.place),
         };
-        if is_over {
-            Progress::Over
-        } else {
-            Progress::NotStarted
-        }
+        if is_over { Progress::Over } else { Progress::NotStarted }
     }
 
     /// Transfers a transition's timer and progress. `replayed` is the rebuilt progress of a trigger that has changed.
@@ -245,9 +224,7 @@ impl<'a> Mover<'a> {
                     |timer: &Timer| matches!(progress, Progress::Pending(t) if t.due == timer.due);
                 let is_skipped =
                     |t: &Timer| t.place == new.place && new.skips(t.due, self.scope.now);
-                self.result
-                    .timers
-                    .retain(|timer| !is_skipped(timer) || was_due(timer));
+                self.result.timers.retain(|timer| !is_skipped(timer) || was_due(timer));
                 false
             }
             (Trigger::Any(kinds), None) => {
@@ -278,11 +255,7 @@ impl<'a> Mover<'a> {
 
     fn deadlines(&mut self, kind: TimerKind, old: &[Deadline], new: &[Deadline]) {
         let of_stage = kind == TimerKind::StageDeadline;
-        let start = if of_stage {
-            self.before.visit.began.at
-        } else {
-            self.before.started.at
-        };
+        let start = if of_stage { self.before.visit.began.at } else { self.before.started.at };
         for (old, new) in self.versions.deadlines(old, new) {
             let progress = self.progress(old.map(|old| Timed::wait(&old.place, kind, &old.after)));
             self.result.overdue |= of_stage && matches!(progress, Progress::Over);
@@ -341,10 +314,7 @@ impl<'a> Mover<'a> {
 
     fn repeat(&mut self, old: Option<&Repeat>, new: &Repeat) {
         let (base, now) = (&self.versions.new.base, self.scope.now);
-        let (began, recompute) = (
-            self.before.visit.began.at,
-            self.versions.migration.recompute,
-        );
+        let (began, recompute) = (self.before.visit.began.at, self.versions.migration.recompute);
         let timed = Timed::wait(&new.place, TimerKind::Repeat, &new.every);
         let Some(old) = old else {
             let start = if recompute { began } else { now };
@@ -361,10 +331,7 @@ impl<'a> Mover<'a> {
             _ if !recompute || timer.replay_at.is_some() => None,
             1 => timed.due(began, base, &self.scope).ok(),
             _ if timer.due <= now => Some(timer.due),
-            _ => new
-                .every
-                .next_in_rhythm(began, (began, now), base, &self.scope)
-                .ok(),
+            _ => new.every.next_in_rhythm(began, (began, now), base, &self.scope).ok(),
         };
         let due = recomputed.unwrap_or(timer.due);
         self.keep(timer, &new.place, due, timer.round);

@@ -30,10 +30,7 @@ pub(super) fn read(node: &Node) -> Result<Auth, String> {
         }
         [("basic", node)] => basic(node).map(Auth::Basic),
         [(_, node)] => oauth2(node).map(|oauth| Auth::OAuth2(Box::new(oauth))),
-        _ => Err(at(
-            node,
-            "`auth` needs exactly one of header, basic and oauth2",
-        )),
+        _ => Err(at(node, "`auth` needs exactly one of header, basic and oauth2")),
     }
 }
 

@@ -48,70 +48,34 @@ fn hostile_texts_are_refused_fast() {
         let name = text.chars().take(12).collect::<String>();
         assert!(result.is_err(), "{name}… was accepted");
         let message = result.map_or_else(|r| r.message, |_| String::new());
-        assert!(
-            !message.contains("could not be parsed"),
-            "{name}…: {message}"
-        );
+        assert!(!message.contains("could not be parsed"), "{name}…: {message}");
         assert!(took.as_millis() < 1_000, "{name}… took {took:?}");
     }
 }
 
 #[test]
 fn evaluation_has_a_budget() {
-    let list = format!(
-        "[{}]",
-        (0..MAX_LIST)
-            .map(|i| i.to_string())
-            .collect::<Vec<_>>()
-            .join(",")
-    );
+    let list = format!("[{}]", (0..MAX_LIST).map(|i| i.to_string()).collect::<Vec<_>>().join(","));
     let text = "x".repeat(200_000);
     let mut signal = signal();
     signal.data.insert("list".to_owned(), json(&list));
-    signal
-        .data
-        .insert("longer".to_owned(), json(&list.replace('[', "[0,")));
+    signal.data.insert("longer".to_owned(), json(&list.replace('[', "[0,")));
     signal.data.insert("text".to_owned(), Value::String(text));
     let customer = customer();
-    let scope = Scope {
-        signal: Some(&signal),
-        customer: &customer,
-        execution: None,
-        now: Time(0),
-    };
+    let scope = Scope { signal: Some(&signal), customer: &customer, execution: None, now: Time(0) };
     let cases = [
         ("size(signal.data.list.map(x, x + 1)) == 1000", Ok(true)),
-        (
-            "signal.data.longer.all(x, x >= 0)",
-            Err("the limit is 1000"),
-        ),
-        (
-            "signal.data.list.map(x, signal.data.text + \"a\") == []",
-            Err("too expensive"),
-        ),
-        (
-            "signal.data.list.all(x, signal.data.text.contains(\"y\") || true)",
-            Err("too expensive"),
-        ),
+        ("signal.data.longer.all(x, x >= 0)", Err("the limit is 1000")),
+        ("signal.data.list.map(x, signal.data.text + \"a\") == []", Err("too expensive")),
+        ("signal.data.list.all(x, signal.data.text.contains(\"y\") || true)", Err("too expensive")),
         ("signal.data.list.all(x, x >= 0)", Ok(true)),
-        (
-            "signal.data.list.map(x, signal.data.list) == []",
-            Err("too expensive"),
-        ),
-        (
-            "signal.data.text.replace(\"x\", signal.data.text) == \"\"",
-            Err("too expensive"),
-        ),
-        (
-            "size(signal.data.text.split(\"\")) > 0",
-            Err("too expensive"),
-        ),
+        ("signal.data.list.map(x, signal.data.list) == []", Err("too expensive")),
+        ("signal.data.text.replace(\"x\", signal.data.text) == \"\"", Err("too expensive")),
+        ("size(signal.data.text.split(\"\")) > 0", Err("too expensive")),
     ];
     for (source, expected) in cases {
         let began = cpu_time();
-        let found = Expression::parse(source)
-            .unwrap()
-            .holds(&Base::default(), &scope);
+        let found = Expression::parse(source).unwrap().holds(&Base::default(), &scope);
         match (&found, expected) {
             (Ok(held), Ok(wanted)) => assert_eq!(*held, wanted, "{source}"),
             (Err(Miss::Error(error)), Err(part)) => {

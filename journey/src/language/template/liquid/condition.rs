@@ -39,9 +39,7 @@ impl Operands<'_> {
         if scan::cut(text, &[":"]).is_some() {
             return self.operand(text).map(Condition::Value);
         }
-        self.chain(text, &["||"], |this, text| {
-            this.chain(text, &["&&"], Self::comparison)
-        })
+        self.chain(text, &["||"], |this, text| this.chain(text, &["&&"], Self::comparison))
     }
 
     fn chain(
@@ -70,11 +68,7 @@ impl Operands<'_> {
             if scan::cut(right, &COMPARISONS).is_some() {
                 return Err("has two comparisons in a row; join them with `and`".to_owned());
             }
-            return Ok(Condition::Compare(
-                self.operand(left)?,
-                operator,
-                self.operand(right)?,
-            ));
+            return Ok(Condition::Compare(self.operand(left)?, operator, self.operand(right)?));
         }
         if let Some(negated) = text.strip_prefix('!') {
             return Ok(Condition::Not(Box::new(
@@ -111,8 +105,7 @@ impl Renderer<'_> {
     fn tested(&mut self, operand: &Operand) -> Result<Value, String> {
         let datum = self.operand(operand)?;
         let read = datum.origin.read.iter();
-        self.signal_tests
-            .extend(read.filter(|at| self.program.expressions[**at].uses("signal")));
+        self.signal_tests.extend(read.filter(|at| self.program.expressions[**at].uses("signal")));
         Ok(datum.value)
     }
 
@@ -135,10 +128,7 @@ impl Renderer<'_> {
             _ => None,
         };
         let is_unordered = |value: &Value| {
-            matches!(
-                value,
-                Value::Null | Value::Bool(_) | Value::List(_) | Value::Map(_)
-            )
+            matches!(value, Value::Null | Value::Bool(_) | Value::List(_) | Value::Map(_))
         };
         Ok(match operator {
             "==" | "!=" | "<>" => keyword.unwrap_or_else(|| a.same(&b)) == (operator == "=="),

@@ -106,12 +106,7 @@ impl From<Value> for Datum {
 
 impl Datum {
     pub fn new(value: Value, origin: Origin, fragments: Option<Vec<Fragment>>) -> Datum {
-        Datum {
-            value,
-            origin,
-            fragments,
-            is_joined: false,
-        }
+        Datum { value, origin, fragments, is_joined: false }
     }
 
     pub fn printed(&self) -> Vec<Fragment> {
@@ -153,12 +148,7 @@ impl Renderer<'_> {
     fn pay_for(&mut self, datum: &Datum) -> Result<(), String> {
         let weight = datum.weight();
         self.charge(weight)?;
-        let parts: usize = datum
-            .fragments
-            .iter()
-            .flatten()
-            .map(Fragment::overhead)
-            .sum();
+        let parts: usize = datum.fragments.iter().flatten().map(Fragment::overhead).sum();
         self.budget.spend(values::overhead(&datum.value) + parts)?;
         let bytes = weight * BYTES_PER_STEP + parts;
         Ok(self.budget.require(bytes * FILTER_GROWTH)?)
@@ -167,20 +157,13 @@ impl Renderer<'_> {
     pub fn pipeline(&mut self, pipeline: &Pipeline) -> Result<Datum, String> {
         let mut run = || {
             let input = self.operand(&pipeline.input)?;
-            pipeline
-                .calls
-                .iter()
-                .try_fold(input, |input, call| self.call(input, call))
+            pipeline.calls.iter().try_fold(input, |input, call| self.call(input, call))
         };
         run().map_err(|why| format!("in `{}`: {why}", short(&pipeline.source)))
     }
 
     fn call(&mut self, input: Datum, call: &Call) -> Result<Datum, String> {
-        let option = call
-            .option
-            .as_ref()
-            .map(|option| self.operand(option))
-            .transpose()?;
+        let option = call.option.as_ref().map(|option| self.operand(option)).transpose()?;
         let option = option.map(|option| option.value);
         let Some(apply) = call.filter.apply else {
             return self.fall_back(input, &call.arguments[0], option);
@@ -188,8 +171,7 @@ impl Renderer<'_> {
         let rest = call.arguments.iter().map(|argument| self.operand(argument));
         let rest = rest.collect::<Result<Vec<_>, _>>()?;
         let mut origin = input.origin.clone();
-        rest.iter()
-            .for_each(|argument| origin.add(&argument.origin));
+        rest.iter().for_each(|argument| origin.add(&argument.origin));
         let arguments = Arguments {
             input: &input,
             rest: &rest,
@@ -210,10 +192,7 @@ impl Renderer<'_> {
         if name == "date"
             && self.date_warning.is_none()
             && value == input.value
-            && matches!(
-                reading::date(&value, &TimeZone::UTC),
-                Err(Unreadable::Ambiguous)
-            )
+            && matches!(reading::date(&value, &TimeZone::UTC), Err(Unreadable::Ambiguous))
         {
             let why = Unreadable::Ambiguous.explain(&value);
             self.date_warning = Some(format!("`date` leaves a value unchanged, because {why}"));
@@ -226,12 +205,7 @@ impl Renderer<'_> {
         if fragments.is_none() && has_their_text && inputs.any(|datum| datum.link().is_some()) {
             origin.flattened_by = Some(name.into());
         }
-        let datum = Datum {
-            value,
-            origin,
-            fragments,
-            is_joined: is_joined == Some(true),
-        };
+        let datum = Datum { value, origin, fragments, is_joined: is_joined == Some(true) };
         self.pay_for(&datum)?;
         Ok(datum)
     }
@@ -308,8 +282,7 @@ impl Renderer<'_> {
             &variables,
             &mut self.steps,
         );
-        self.budget
-            .spend((before - self.steps) as usize * BYTES_PER_STEP)?;
+        self.budget.spend((before - self.steps) as usize * BYTES_PER_STEP)?;
         match result {
             // Without this limit, a loop could nest a variable one level deeper on every iteration.
             Ok(value) if !names.is_empty() && value.depth() > MAX_JSON_DEPTH => {
@@ -339,32 +312,25 @@ impl Renderer<'_> {
             }
             None => path.globals.iter().find_map(|&(index, covered)| {
                 origin.read.insert(index);
-                Some((
-                    self.program.expressions[index].look_up(self.base, self.scope)?,
-                    covered,
-                ))
+                Some((self.program.expressions[index].look_up(self.base, self.scope)?, covered))
             }),
         };
         let mut cost = 0;
         let found = start.and_then(|(start, covered)| {
-            path.steps
-                .iter()
-                .zip(&keys)
-                .skip(covered)
-                .try_fold(start, |value, (step, key)| {
-                    cost += match &value {
-                        Cow::Owned(copy) => values::weight(copy),
-                        Cow::Borrowed(Value::String(text)) => text.len() / BYTES_PER_STEP,
-                        Cow::Borrowed(_) => 1,
-                    };
-                    descend(value, |value| match step {
-                        PathStep::Member(name) if path.measures_maps => {
-                            member(value, name).or_else(|| measure_map(value, name).map(Cow::Owned))
-                        }
-                        PathStep::Member(name) => member(value, name),
-                        PathStep::Index(_) => element(value, key).map(Cow::Borrowed),
-                    })
+            path.steps.iter().zip(&keys).skip(covered).try_fold(start, |value, (step, key)| {
+                cost += match &value {
+                    Cow::Owned(copy) => values::weight(copy),
+                    Cow::Borrowed(Value::String(text)) => text.len() / BYTES_PER_STEP,
+                    Cow::Borrowed(_) => 1,
+                };
+                descend(value, |value| match step {
+                    PathStep::Member(name) if path.measures_maps => {
+                        member(value, name).or_else(|| measure_map(value, name).map(Cow::Owned))
+                    }
+                    PathStep::Member(name) => member(value, name),
+                    PathStep::Index(_) => element(value, key).map(Cow::Borrowed),
                 })
+            })
         });
         if found.is_none() && origin.missing.is_empty() {
             origin.missing.insert(path.source.as_str().into());

@@ -35,19 +35,11 @@ pub(super) struct Filter {
 }
 
 const fn filter(name: &'static str, parameters: &'static [&'static str], apply: Apply) -> Filter {
-    Filter {
-        name,
-        parameters,
-        apply: Some(apply),
-    }
+    Filter { name, parameters, apply: Some(apply) }
 }
 
 static GENERAL: &[Filter] = &[
-    Filter {
-        name: "default",
-        parameters: &["VALUE"],
-        apply: None,
-    },
+    Filter { name: "default", parameters: &["VALUE"], apply: None },
     filter("json", &[], |a| string(a.input.value.to_json())),
     filter("date", &["FORMAT", "[ZONE]"], date::date),
     filter("money", &["[CURRENCY]"], amount::money),
@@ -80,15 +72,11 @@ impl Arguments<'_> {
     }
 
     fn text_or(&self, at: usize, default: &'static str) -> Cow<'_, str> {
-        self.rest
-            .get(at)
-            .map_or(Cow::Borrowed(default), Datum::text)
+        self.rest.get(at).map_or(Cow::Borrowed(default), Datum::text)
     }
 
     fn integer_or(&self, at: usize, default: i64) -> Result<i64, String> {
-        self.rest
-            .get(at)
-            .map_or(Ok(default), |datum| values::integer(&datum.value))
+        self.rest.get(at).map_or(Ok(default), |datum| values::integer(&datum.value))
     }
 }
 
@@ -110,11 +98,7 @@ impl Filter {
 }
 
 pub(super) fn find(name: &str) -> Result<&'static Filter, String> {
-    let all = || {
-        [GENERAL, text::FILTERS, math::FILTERS, list::FILTERS]
-            .into_iter()
-            .flatten()
-    };
+    let all = || [GENERAL, text::FILTERS, math::FILTERS, list::FILTERS].into_iter().flatten();
     all().find(|filter| filter.name == name).ok_or_else(|| {
         let similar = match name {
             "upper" | "uppercase" => Some("upcase"),
@@ -139,9 +123,7 @@ pub(super) fn find(name: &str) -> Result<&'static Filter, String> {
 
 /// Checks the number of arguments, and the values of literal arguments.
 pub(super) fn check(call: &Call) -> Result<(), String> {
-    let Filter {
-        name, parameters, ..
-    } = call.filter;
+    let Filter { name, parameters, .. } = call.filter;
     let required = parameters.iter().filter(|p| !p.starts_with('[')).count();
     if !(required..=parameters.len()).contains(&call.arguments.len()) {
         return Err(call.filter.misused());

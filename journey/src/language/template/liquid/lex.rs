@@ -32,11 +32,7 @@ impl<'s> Token<'s> {
         let rest = text.strip_prefix('#');
         let rest = rest
             .unwrap_or_else(|| text.trim_start_matches(|c: char| c.is_alphanumeric() || c == '_'));
-        Token {
-            at,
-            kind: TokenKind::Tag(&text[..text.len() - rest.len()]),
-            content: rest.trim(),
-        }
+        Token { at, kind: TokenKind::Tag(&text[..text.len() - rest.len()]), content: rest.trim() }
     }
 
     pub fn written(&self) -> String {
@@ -50,14 +46,7 @@ impl<'s> Token<'s> {
 
     pub fn mistake(&self, why: impl AsRef<str>) -> Mistake {
         let content = &short(self.content);
-        (
-            self.at,
-            format!(
-                "`{}` {}",
-                Token { content, ..*self }.written(),
-                why.as_ref()
-            ),
-        )
+        (self.at, format!("`{}` {}", Token { content, ..*self }.written(), why.as_ref()))
     }
 
     pub fn unclosed(&self, name: &str) -> Mistake {
@@ -85,12 +74,7 @@ struct Lexer<'s> {
 
 /// Splits a template into tokens. Without `whitespace_control`, the hyphen in `{{-x}}` is a minus sign.
 pub(super) fn tokens(source: &str, whitespace_control: bool) -> Result<Vec<Token<'_>>, Mistake> {
-    let mut lexer = Lexer {
-        source,
-        at: 0,
-        trims_next: false,
-        tokens: Vec::new(),
-    };
+    let mut lexer = Lexer { source, at: 0, trims_next: false, tokens: Vec::new() };
     loop {
         let next = lexer.next_opening();
         let end = next.unwrap_or(source.len());
@@ -104,11 +88,7 @@ pub(super) fn tokens(source: &str, whitespace_control: bool) -> Result<Vec<Token
             content = content.trim_end_matches(is_space);
         }
         if !content.is_empty() {
-            lexer.tokens.push(Token {
-                at,
-                kind: TokenKind::Text,
-                content,
-            });
+            lexer.tokens.push(Token { at, kind: TokenKind::Text, content });
         }
         match next {
             None => break,
@@ -116,24 +96,18 @@ pub(super) fn tokens(source: &str, whitespace_control: bool) -> Result<Vec<Token
             Some(at) => lexer.tag(at)?,
         }
     }
-    let mut tags = lexer
-        .tokens
-        .iter()
-        .filter(|token| token.kind != TokenKind::Text);
+    let mut tags = lexer.tokens.iter().filter(|token| token.kind != TokenKind::Text);
     match tags.nth(MAX_TAGS) {
-        Some(token) => Err((
-            token.at,
-            format!("has more than {MAX_TAGS} tags; use a loop for repeated parts"),
-        )),
+        Some(token) => {
+            Err((token.at, format!("has more than {MAX_TAGS} tags; use a loop for repeated parts")))
+        }
         None => Ok(lexer.tokens),
     }
 }
 
 impl<'s> Lexer<'s> {
     fn next_opening(&self) -> Option<usize> {
-        let mut braces = self.source[self.at..]
-            .match_indices('{')
-            .map(|(at, _)| self.at + at);
+        let mut braces = self.source[self.at..].match_indices('{').map(|(at, _)| self.at + at);
         braces.find(|at| self.source[at + 1..].starts_with(['{', '%']))
     }
 
@@ -159,11 +133,7 @@ impl<'s> Lexer<'s> {
             ));
         };
         let content = self.close(start, length).trim();
-        self.tokens.push(Token {
-            at,
-            kind: TokenKind::Output,
-            content,
-        });
+        self.tokens.push(Token { at, kind: TokenKind::Output, content });
         Ok(())
     }
 
@@ -180,11 +150,7 @@ impl<'s> Lexer<'s> {
         match token.kind {
             TokenKind::Tag("raw") => {
                 let content = self.verbatim(token, "raw")?;
-                self.tokens.push(Token {
-                    at,
-                    kind: TokenKind::Raw,
-                    content,
-                });
+                self.tokens.push(Token { at, kind: TokenKind::Raw, content });
             }
             TokenKind::Tag("doc") => {
                 if find_tag(self.verbatim(token, "doc")?, "doc").is_some() {
@@ -235,15 +201,9 @@ impl<'s> Lexer<'s> {
 
     /// Each line of `{% liquid %}` is a tag.
     fn lines(&mut self, open: Token<'s>) -> Result<(), Mistake> {
-        let mut at = open.at
-            + self.source[open.at..self.at]
-                .rfind(open.content)
-                .unwrap_or(0);
+        let mut at = open.at + self.source[open.at..self.at].rfind(open.content).unwrap_or(0);
         let mut comments = 0;
-        self.tokens.push(Token {
-            content: "",
-            ..open
-        });
+        self.tokens.push(Token { content: "", ..open });
         for line in open.content.split('\n') {
             let mut token = Token::tag(at, line);
             at += line.len() + 1;
@@ -258,10 +218,7 @@ impl<'s> Lexer<'s> {
                 TokenKind::Tag("#") => {}
                 TokenKind::Tag("") if token.content.is_empty() => {}
                 _ if is_nested => self.tokens.extend([
-                    Token {
-                        content: "",
-                        ..open
-                    },
+                    Token { content: "", ..open },
                     token,
                     end_of_lines(token.at),
                 ]),
@@ -277,19 +234,12 @@ impl<'s> Lexer<'s> {
 }
 
 fn end_of_lines<'s>(at: usize) -> Token<'s> {
-    Token {
-        at,
-        kind: TokenKind::Tag(END_OF_LINES),
-        content: "",
-    }
+    Token { at, kind: TokenKind::Tag(END_OF_LINES), content: "" }
 }
 
 fn find_tag(text: &str, name: &str) -> Option<usize> {
     text.match_indices("{%").map(|(at, _)| at).find(|at| {
-        let rest = text[at + 2..]
-            .trim_start_matches('-')
-            .trim_start()
-            .strip_prefix(name);
+        let rest = text[at + 2..].trim_start_matches('-').trim_start().strip_prefix(name);
         rest.is_some_and(|rest| !rest.starts_with(char::is_alphanumeric))
     })
 }

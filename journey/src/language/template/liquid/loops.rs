@@ -20,19 +20,14 @@ impl<'a> Renderer<'a> {
         let Datum { value, origin, .. } = self.collection(each)?;
         let mut items = segment(value, offset, limit);
         let length = items.len() as i64;
-        self.offsets
-            .insert(&each.name, offset.saturating_add(length));
+        self.offsets.insert(&each.name, offset.saturating_add(length));
         if items.is_empty() {
             return self.nodes(&each.otherwise);
         }
         if each.reversed {
             items.reverse();
         }
-        let parent = self
-            .variables
-            .bound
-            .iter()
-            .rfind(|(name, _)| *name == "forloop");
+        let parent = self.variables.bound.iter().rfind(|(name, _)| *name == "forloop");
         let parent = parent.map_or(Value::Null, |(_, parent)| parent.value.clone());
         for (index, item) in (0..).zip(items) {
             let mut fields = position(index, length);
@@ -103,10 +98,7 @@ impl<'a> Renderer<'a> {
     ) -> Result<Option<i64>, String> {
         let given = given.map(|operand| self.operand(operand)).transpose()?;
         let given = given.filter(|datum| datum.value != Value::Null);
-        given
-            .map(|datum| read(&datum.value))
-            .transpose()
-            .map_err(|why| format!("`{name}` {why}"))
+        given.map(|datum| read(&datum.value)).transpose().map_err(|why| format!("`{name}` {why}"))
     }
 
     fn iteration(
@@ -126,9 +118,7 @@ impl<'a> Renderer<'a> {
         self.charge(values::weight(&fields) + origin.weight())?;
         let item = Datum::new(value, origin.clone(), None);
         let outer = self.variables.bound.len();
-        self.variables
-            .bound
-            .extend([(name, fields.into()), (each.variable.as_str(), item)]);
+        self.variables.bound.extend([(name, fields.into()), (each.variable.as_str(), item)]);
         let flow = self.nodes(&each.body);
         self.variables.bound.truncate(outer);
         flow
@@ -145,11 +135,7 @@ fn segment(collection: Value, offset: i64, limit: Option<i64>) -> Vec<Value> {
     };
     let end = limit.map_or(i64::MAX, |limit| offset.saturating_add(limit));
     let count = |n: i64| usize::try_from(n.max(0)).unwrap_or(usize::MAX);
-    items
-        .into_iter()
-        .take(count(end))
-        .skip(count(offset))
-        .collect()
+    items.into_iter().take(count(end)).skip(count(offset)).collect()
 }
 
 fn position(index: i64, length: i64) -> Fields {

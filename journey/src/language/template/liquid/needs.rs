@@ -14,15 +14,12 @@ impl Template {
     /// A value is not needed if it has an available default, or is only read in an `if` that tests whether it is set.
     pub fn unmet_needs(&self, lacks: &dyn Fn(&FactPath) -> Option<String>) -> Vec<String> {
         let program = self.program();
-        let search = Search {
-            expressions: program.map_or(&[][..], |p| p.expressions.as_slice()),
-            lacks,
-        };
+        let search =
+            Search { expressions: program.map_or(&[][..], |p| p.expressions.as_slice()), lacks };
         let mut found = program.map(|p| search.nodes(&p.nodes)).unwrap_or_default();
         for placeholder in self.placeholders() {
-            found.extend(unless_any_is_met(
-                placeholder.expressions().map(|e| search.expression(e)),
-            ));
+            found
+                .extend(unless_any_is_met(placeholder.expressions().map(|e| search.expression(e))));
         }
         found
     }
@@ -32,9 +29,7 @@ impl Template {
 /// expression, or nothing if a fallback has all that it needs.
 fn unless_any_is_met(mut alternatives: impl Iterator<Item = Vec<String>>) -> Vec<String> {
     let first = alternatives.next();
-    first
-        .filter(|_| alternatives.all(|unmet| !unmet.is_empty()))
-        .unwrap_or_default()
+    first.filter(|_| alternatives.all(|unmet| !unmet.is_empty())).unwrap_or_default()
 }
 
 struct Search<'a> {
@@ -44,12 +39,7 @@ struct Search<'a> {
 
 impl Search<'_> {
     fn lacking(&self, expression: &Expression) -> Vec<String> {
-        expression
-            .builtins()
-            .iter()
-            .chain(expression.mentions())
-            .filter_map(self.lacks)
-            .collect()
+        expression.builtins().iter().chain(expression.mentions()).filter_map(self.lacks).collect()
     }
 
     fn expression(&self, expression: &Expression) -> Vec<String> {
@@ -69,9 +59,7 @@ impl Search<'_> {
             Operand::Expression(at, _) => self.expression(&self.expressions[*at]),
             Operand::Path(path) => {
                 let mut found = unless_any_is_met(
-                    path.globals
-                        .iter()
-                        .map(|(at, _)| self.lacking(&self.expressions[*at])),
+                    path.globals.iter().map(|(at, _)| self.lacking(&self.expressions[*at])),
                 );
                 for step in &path.steps {
                     if let PathStep::Index(index) = step {
@@ -110,10 +98,9 @@ impl Search<'_> {
             }
             Condition::Compare(left, _, right) => self.operands([left, right]),
             Condition::Not(inner) => self.condition(inner, optional),
-            Condition::Chain(links) => links
-                .iter()
-                .flat_map(|(link, _)| self.condition(link, optional))
-                .collect(),
+            Condition::Chain(links) => {
+                links.iter().flat_map(|(link, _)| self.condition(link, optional)).collect()
+            }
         }
     }
 
@@ -132,11 +119,7 @@ impl Search<'_> {
             Node::If(branches) => {
                 let (mut found, mut optional) = (Vec::new(), Vec::new());
                 for (condition, body) in branches {
-                    found.extend(
-                        condition
-                            .iter()
-                            .flat_map(|c| self.condition(c, &mut optional)),
-                    );
+                    found.extend(condition.iter().flat_map(|c| self.condition(c, &mut optional)));
                     found.extend(self.nodes(body));
                 }
                 found.retain(|name| !optional.contains(name));
@@ -153,12 +136,7 @@ impl Search<'_> {
                     .into_iter()
                     .flatten()
                     .chain([&each.collection]);
-                [
-                    self.operands(head),
-                    self.nodes(&each.body),
-                    self.nodes(&each.otherwise),
-                ]
-                .concat()
+                [self.operands(head), self.nodes(&each.body), self.nodes(&each.otherwise)].concat()
             }
         }
     }
@@ -192,11 +170,7 @@ mod tests {
             "{% raw %}{{ vars.new }}{% endraw %}",
         ];
         let lacks = |path: &FactPath| (path.0[1] != "old").then(|| path.0[..2].join("."));
-        let unmet = |text| {
-            Template::parse_as(text, Syntax::Liquid)
-                .unwrap()
-                .unmet_needs(&lacks)
-        };
+        let unmet = |text| Template::parse_as(text, Syntax::Liquid).unwrap().unmet_needs(&lacks);
         for text in needed {
             assert_eq!(unmet(text), ["vars.new"], "{text}");
         }

@@ -10,15 +10,7 @@ use crate::template::placeholder::Placeholder;
 use crate::value::Value;
 use std::collections::BTreeSet;
 
-const BUILT_IN: [&str; 7] = [
-    "signal",
-    "customer",
-    "vars",
-    "execution",
-    "now",
-    "action",
-    ROUND,
-];
+const BUILT_IN: [&str; 7] = ["signal", "customer", "vars", "execution", "now", "action", ROUND];
 
 /// The state of operand parsing: the variables in scope, and the expressions and filters found so
 /// far.
@@ -45,11 +37,7 @@ impl Operands<'_> {
     /// Whether `name` is certainly a Liquid variable, so that the journey's data need not be searched for it. In a path such as
     /// `order.total`, that holds only once `order` has been assigned or bound; until then, the path may name a fact.
     fn hides_global(&self, name: &str, stands_alone: bool) -> bool {
-        let names = if stands_alone {
-            &self.declared
-        } else {
-            &self.assigned
-        };
+        let names = if stands_alone { &self.declared } else { &self.assigned };
         self.bound.contains(&name) || (names.contains(name) && !BUILT_IN.contains(&name))
     }
 
@@ -98,21 +86,12 @@ impl Operands<'_> {
         let mut calls = Vec::new();
         for fallback in fallbacks {
             let arguments = vec![self.placeholder_operand(fallback)?];
-            calls.push(Call {
-                filter: self.filter("default")?,
-                arguments,
-                option: None,
-            });
+            calls.push(Call { filter: self.filter("default")?, arguments, option: None });
         }
         if json {
             calls.push(self.call("json")?);
         }
-        Ok(Pipeline {
-            source: source.to_owned(),
-            input,
-            calls,
-            is_placeholder: true,
-        })
+        Ok(Pipeline { source: source.to_owned(), input, calls, is_placeholder: true })
     }
 
     fn placeholder_operand(&mut self, expression: Expression) -> Result<Operand, String> {
@@ -129,21 +108,14 @@ impl Operands<'_> {
     pub fn pipeline(&mut self, source: &str) -> Result<Pipeline, String> {
         let mut parts = scan::split(source, &["|"]).into_iter();
         let input = self.operand(parts.next().unwrap_or_default())?;
-        let calls = parts
-            .map(|call| self.call(call))
-            .collect::<Result<Vec<_>, _>>()?;
+        let calls = parts.map(|call| self.call(call)).collect::<Result<Vec<_>, _>>()?;
         if calls
             .windows(2)
             .any(|pair| pair[0].filter.name == "json" && pair[1].filter.name == "default")
         {
             return Err("has `default` after `json`, which must come last".to_owned());
         }
-        Ok(Pipeline {
-            source: source.to_owned(),
-            input,
-            calls,
-            is_placeholder: false,
-        })
+        Ok(Pipeline { source: source.to_owned(), input, calls, is_placeholder: false })
     }
 
     fn filter(&mut self, name: &str) -> Result<&'static filters::Filter, String> {
@@ -153,11 +125,7 @@ impl Operands<'_> {
     fn call(&mut self, text: &str) -> Result<Call, String> {
         let (name, rest) = scan::name(text).ok_or("needs a filter after `|`, as in `| upcase`")?;
         let filter = self.filter(name)?;
-        let mut call = Call {
-            filter,
-            arguments: Vec::new(),
-            option: None,
-        };
+        let mut call = Call { filter, arguments: Vec::new(), option: None };
         let arguments = match rest.strip_prefix(':') {
             Some(arguments) => scan::split(arguments, &[","]),
             None if rest.is_empty() => Vec::new(),
@@ -190,10 +158,7 @@ impl Operands<'_> {
             && let Some((from, _, to)) = scan::cut(inner, &[".."])
         {
             return self.nested(|this| {
-                Ok(Operand::Range(Box::new([
-                    this.operand(from)?,
-                    this.operand(to)?,
-                ])))
+                Ok(Operand::Range(Box::new([this.operand(from)?, this.operand(to)?])))
             });
         }
         if let Some((root, steps)) = segments(text) {
@@ -222,11 +187,7 @@ impl Operands<'_> {
                 false => format!("has `{}`, which {why}", short(text), why = why.message),
             }
         })?;
-        if let Some(word) = expression
-            .names_alone()
-            .iter()
-            .find(|name| literal(name).is_some())
-        {
+        if let Some(word) = expression.names_alone().iter().find(|name| literal(name).is_some()) {
             return Err(format!(
                 "has `{word}` inside an expression; test it in `{{% if value == {word} %}}`"
             ));
@@ -235,10 +196,7 @@ impl Operands<'_> {
     }
 
     fn expression(&mut self, mut expression: Expression) -> Operand {
-        let roots = expression
-            .roots()
-            .into_iter()
-            .filter(|root| self.is_variable(root));
+        let roots = expression.roots().into_iter().filter(|root| self.is_variable(root));
         let variables: Vec<String> = roots.map(str::to_owned).collect();
         for name in &variables {
             if self.hides_global(name, expression.names_alone().contains(name)) {
@@ -292,11 +250,7 @@ impl Operands<'_> {
             PathStep::Index(_) => None,
         }));
         // `customer.size` and `signal.data.first` are ordinary fields.
-        let shortest = if matches!(root, "signal" | "action") {
-            3
-        } else {
-            2
-        };
+        let shortest = if matches!(root, "signal" | "action") { 3 } else { 2 };
         let computed =
             (shortest..names.len()).find(|at| COMPUTED_MEMBERS.contains(&names[*at].as_str()));
         // Facts are stored by their whole path, and `Shop.Shirt.size` may be a fact rather than the size of `Shop.Shirt`.
@@ -366,9 +320,7 @@ fn segments(text: &str) -> Option<(&str, Vec<Segment<'_>>)> {
 
 fn literal(text: &str) -> Option<Operand> {
     let quoted = |quote: char| {
-        text.strip_prefix(quote)?
-            .strip_suffix(quote)
-            .filter(|inner| !inner.contains(quote))
+        text.strip_prefix(quote)?.strip_suffix(quote).filter(|inner| !inner.contains(quote))
     };
     Some(Operand::Literal(match text {
         "blank" => return Some(Operand::Blank),

@@ -11,17 +11,8 @@ use crate::problem::nearest;
 use crate::template::foreign;
 use crate::value::Value;
 
-const BLOCKS: [&str; 9] = [
-    "if",
-    "unless",
-    "case",
-    "for",
-    "capture",
-    "comment",
-    "raw",
-    "tablerow",
-    "ifchanged",
-];
+const BLOCKS: [&str; 9] =
+    ["if", "unless", "case", "for", "capture", "comment", "raw", "tablerow", "ifchanged"];
 const OTHER_TAGS: [&str; 11] = [
     "assign",
     "elsif",
@@ -71,9 +62,7 @@ pub(in crate::language::template) fn parse<'s>(
                 )));
             }
             TokenKind::Tag("assign" | "capture" | "increment" | "decrement") => {
-                operands
-                    .declared
-                    .extend(token.content.split('=').next().and_then(variable));
+                operands.declared.extend(token.content.split('=').next().and_then(variable));
             }
             _ => {}
         }
@@ -82,12 +71,7 @@ pub(in crate::language::template) fn parse<'s>(
             TokenKind::Output | TokenKind::Tag(_) => Fragment::Value(token.written().into()),
         });
     }
-    let mut parser = Parser {
-        tokens: tokens.into_iter(),
-        operands,
-        depth: 0,
-        loops: 0,
-    };
+    let mut parser = Parser { tokens: tokens.into_iter(), operands, depth: 0, loops: 0 };
     match parser.nodes()? {
         (_, Some(stray)) => Err(stray
             .mistake("does not belong to an open tag; remove it, or add the tag that opens it")),
@@ -133,9 +117,7 @@ impl<'s> Parser<'s> {
                 TokenKind::Output => {
                     let explain =
                         |why| token.mistake(foreign::in_braces(token.content).unwrap_or(why));
-                    nodes.push(Node::Output(
-                        self.operands.output(token.content).map_err(explain)?,
-                    ));
+                    nodes.push(Node::Output(self.operands.output(token.content).map_err(explain)?));
                 }
                 TokenKind::Tag("else" | "elsif" | "when" | END_OF_LINES) => {
                     return Ok((nodes, Some(token)));
@@ -233,10 +215,7 @@ impl<'s> Parser<'s> {
                 Node::IfChanged(self.section(token, name, &[])?.0)
             }
             _ => {
-                return Err(refuse(format!(
-                    "is not a supported tag; {}",
-                    alternative(name)
-                )));
+                return Err(refuse(format!("is not a supported tag; {}", alternative(name))));
             }
         })
     }
@@ -245,21 +224,14 @@ impl<'s> Parser<'s> {
         let mut branches = Vec::new();
         let mut next = Some(open);
         while let Some(token) = next {
-            let mut read = || {
-                self.operands
-                    .condition(token.content)
-                    .map_err(|why| token.mistake(why))
-            };
+            let mut read =
+                || self.operands.condition(token.content).map_err(|why| token.mistake(why));
             let condition = match token.kind {
                 TokenKind::Tag("else") => None,
                 TokenKind::Tag("unless") => Some(Condition::Not(Box::new(read()?))),
                 _ => Some(read()?),
             };
-            let dividers: &[&str] = if condition.is_some() {
-                &["elsif", "else"]
-            } else {
-                &[]
-            };
+            let dividers: &[&str] = if condition.is_some() { &["elsif", "else"] } else { &[] };
             let (body, divider) = self.section(open, name, dividers)?;
             branches.push((condition, body));
             next = divider;
@@ -268,15 +240,9 @@ impl<'s> Parser<'s> {
     }
 
     fn case(&mut self, open: Token<'s>) -> Result<Node, Mistake> {
-        let subject = self
-            .operands
-            .operand(open.content)
-            .map_err(|why| open.mistake(why))?;
+        let subject = self.operands.operand(open.content).map_err(|why| open.mistake(why))?;
         let (before, mut next) = self.section(open, "case", &["when", "else"])?;
-        if !before
-            .iter()
-            .all(|node| matches!(node, Node::Text(_)) && node.is_blank())
-        {
+        if !before.iter().all(|node| matches!(node, Node::Text(_)) && node.is_blank()) {
             return Err(
                 open.mistake("has content before its first `{% when %}`; move it above the `case`")
             );
@@ -288,9 +254,7 @@ impl<'s> Parser<'s> {
                 _ if scan::cut(token.content, &["and", "&&", "||"]).is_some() => {
                     return Err(token.mistake("must separate its values with commas or `or`"));
                 }
-                _ => self
-                    .list(token.content, &[",", "or"])
-                    .map_err(|why| token.mistake(why))?,
+                _ => self.list(token.content, &[",", "or"]).map_err(|why| token.mistake(why))?,
             };
             let (body, divider) = self.section(open, "case", &["when", "else"])?;
             branches.push((values, body));
@@ -300,10 +264,7 @@ impl<'s> Parser<'s> {
     }
 
     fn list(&mut self, text: &str, separators: &[&'static str]) -> Result<Vec<Operand>, String> {
-        scan::split(text, separators)
-            .iter()
-            .map(|value| self.operands.operand(value))
-            .collect()
+        scan::split(text, separators).iter().map(|value| self.operands.operand(value)).collect()
     }
 
     fn cycle(&mut self, token: Token<'s>) -> Result<Node, String> {
@@ -319,10 +280,7 @@ impl<'s> Parser<'s> {
             Operand::Literal(value) => value.clone(),
             _ => Value::List(vec![Value::Int(token.at as i64)]),
         });
-        Ok(Node::Cycle {
-            group: Operand::Literal(Value::List(key.collect())),
-            values,
-        })
+        Ok(Node::Cycle { group: Operand::Literal(Value::List(key.collect())), values })
     }
 
     fn each(&mut self, open: Token<'s>, name: &str) -> Result<Box<Loop>, Mistake> {
@@ -334,13 +292,9 @@ impl<'s> Parser<'s> {
                 "needs a name and a list, as in `{{% {name} item in vars.items %}}`"
             ))
         })?;
-        let mut each = self
-            .loop_options(item, rest, is_table)
-            .map_err(|why| open.mistake(why))?;
+        let mut each = self.loop_options(item, rest, is_table).map_err(|why| open.mistake(why))?;
         let outer = self.operands.bound.len();
-        self.operands
-            .bound
-            .extend([item, if is_table { "tablerowloop" } else { "forloop" }]);
+        self.operands.bound.extend([item, if is_table { "tablerowloop" } else { "forloop" }]);
         self.loops += 1;
         let (body, divider) = self.section(open, name, if is_table { &[] } else { &["else"] })?;
         self.loops -= 1;
@@ -355,9 +309,7 @@ impl<'s> Parser<'s> {
     fn loop_options(&mut self, item: &str, text: &str, is_table: bool) -> Result<Loop, String> {
         let is_gap = |c: char| c == ',' || c.is_whitespace();
         let option_at = |at: usize| {
-            let (name, rest) = text[..at]
-                .ends_with(is_gap)
-                .then(|| scan::name(&text[at..]))??;
+            let (name, rest) = text[..at].ends_with(is_gap).then(|| scan::name(&text[at..]))??;
             (name == "reversed" || rest.starts_with(':')).then_some((at, name))
         };
         if scan::cut(text, &["|"]).is_some() {

@@ -119,12 +119,7 @@ impl Program {
         renderer.blocking.add(&renderer.output.origin);
         Ok(Rendered {
             fragments: renderer.output.fragments,
-            missing: renderer
-                .blocking
-                .missing
-                .iter()
-                .map(ToString::to_string)
-                .collect(),
+            missing: renderer.blocking.missing.iter().map(ToString::to_string).collect(),
             empty: renderer.empty,
             date_warning: renderer.date_warning,
             readings: renderer.readings,
@@ -170,10 +165,7 @@ impl<'a> Renderer<'a> {
             }
             Node::If(branches) => {
                 for (condition, body) in branches {
-                    if condition
-                        .as_ref()
-                        .map_or(Ok(true), |condition| self.holds(condition))?
-                    {
+                    if condition.as_ref().map_or(Ok(true), |condition| self.holds(condition))? {
                         return self.nodes(body);
                     }
                 }
@@ -236,9 +228,8 @@ impl<'a> Renderer<'a> {
             return self.print(&datum);
         }
         if is_missing {
-            datum.fragments = Some(vec![Fragment::Value(
-                format!("{{{{ {} }}}}", pipeline.source).into(),
-            )]);
+            datum.fragments =
+                Some(vec![Fragment::Value(format!("{{{{ {} }}}}", pipeline.source).into())]);
         } else if datum.fragments.is_none()
             && !datum.origin.read.is_empty()
             && is_bare_name(&pipeline.source)
@@ -249,14 +240,8 @@ impl<'a> Renderer<'a> {
         self.print(&datum)?;
         let read = datum.origin.read.iter().chain(&self.signal_tests);
         self.readings.push(Reading {
-            expressions: read
-                .map(|index| &self.program.expressions[*index])
-                .collect(),
-            value: if is_missing {
-                Err(Miss::Unknown(Vec::new()))
-            } else {
-                Ok(datum.value)
-            },
+            expressions: read.map(|index| &self.program.expressions[*index]).collect(),
+            value: if is_missing { Err(Miss::Unknown(Vec::new())) } else { Ok(datum.value) },
         });
         Ok(())
     }
@@ -273,11 +258,7 @@ impl<'a> Renderer<'a> {
         let outer = std::mem::take(&mut self.output);
         self.output.is_captured = true;
         let flow = self.nodes(body)?;
-        let Output {
-            mut fragments,
-            origin,
-            ..
-        } = std::mem::replace(&mut self.output, outer);
+        let Output { mut fragments, origin, .. } = std::mem::replace(&mut self.output, outer);
         mark_components(&mut fragments);
         let value = Value::String(fragments.iter().map(Fragment::text).collect());
         Ok((Datum::new(value, origin, Some(fragments)), flow))
@@ -313,11 +294,7 @@ impl<'a> Renderer<'a> {
         self.budget.spend(group.len())?;
         let position = self.cycles.entry(group).or_default();
         let value = values.get(*position);
-        *position = if *position + 1 < values.len() {
-            *position + 1
-        } else {
-            0
-        };
+        *position = if *position + 1 < values.len() { *position + 1 } else { 0 };
         if let Some(value) = value {
             let datum = self.operand(value)?;
             self.print(&datum)?;
@@ -328,18 +305,11 @@ impl<'a> Renderer<'a> {
     /// Runs `increment`, which prints the counter's old value, or `decrement`, which prints its new
     /// value.
     fn count(&mut self, name: &'a str, step: i64) -> Result<(), String> {
-        let before = match self
-            .variables
-            .counters
-            .get(name)
-            .map(|counter| &counter.value)
-        {
+        let before = match self.variables.counters.get(name).map(|counter| &counter.value) {
             Some(Value::Int(count)) => *count,
             _ => 0,
         };
-        self.variables
-            .counters
-            .insert(name, Value::Int(before + step).into());
+        self.variables.counters.insert(name, Value::Int(before + step).into());
         self.print(&Value::Int(before.min(before + step)).into())
     }
 }

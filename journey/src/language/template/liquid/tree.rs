@@ -154,12 +154,8 @@ impl Node {
 impl Program {
     /// Whether every branch prints only `{{ … | json }}`.
     pub fn prints_only_json(&self) -> bool {
-        let is_json = |output: &Pipeline| {
-            output
-                .calls
-                .last()
-                .is_some_and(|call| call.filter.name == "json")
-        };
+        let is_json =
+            |output: &Pipeline| output.calls.last().is_some_and(|call| call.filter.name == "json");
         self.nodes.iter().all(|node| node.prints_only(&is_json))
     }
 }

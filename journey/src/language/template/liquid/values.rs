@@ -73,10 +73,9 @@ pub(super) fn weight(value: &Value) -> usize {
         Value::String(text) => text.len() / BYTES_PER_STEP,
         Value::Bytes(bytes) => bytes.len() / BYTES_PER_STEP,
         Value::List(list) => list.iter().map(weight).sum(),
-        Value::Map(map) => map
-            .iter()
-            .map(|(key, value)| 1 + key.len() / BYTES_PER_STEP + weight(value))
-            .sum(),
+        Value::Map(map) => {
+            map.iter().map(|(key, value)| 1 + key.len() / BYTES_PER_STEP + weight(value)).sum()
+        }
         _ => 0,
     }
 }
@@ -106,21 +105,14 @@ pub(super) fn parse_number(text: &str) -> Option<Value> {
         return None;
     }
     match text.contains('.') {
-        true => text
-            .parse()
-            .ok()
-            .filter(|number: &f64| number.is_finite())
-            .map(Value::Double),
+        true => text.parse().ok().filter(|number: &f64| number.is_finite()).map(Value::Double),
         false => text.parse().ok().map(Value::Int),
     }
 }
 
 /// An argument that must be a whole number.
 pub(super) fn integer(value: &Value) -> Result<i64, String> {
-    text(value)
-        .trim()
-        .parse()
-        .map_err(|_| format!("needs a whole number, found {}", value.kind()))
+    text(value).trim().parse().map_err(|_| format!("needs a whole number, found {}", value.kind()))
 }
 
 /// The whole number that a value starts with, or 0.

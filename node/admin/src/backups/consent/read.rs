@@ -23,12 +23,7 @@ pub struct Found {
 pub async fn check(archive: &Archive, backup: &Manifest) -> Result<Found, BackupError> {
     let mut all = files::list(archive, files::CONSENT).await?.into_iter();
     let own = all.find(|file| file.cluster == backup.cluster);
-    read(
-        archive,
-        backup,
-        &own.map(|file| file.origin).unwrap_or_default(),
-    )
-    .await
+    read(archive, backup, &own.map(|file| file.origin).unwrap_or_default()).await
 }
 
 /// Reads the logs of the backup's cluster and of the others with the same origin.
@@ -46,16 +41,11 @@ pub async fn read(
     let mut damaged = Vec::new();
     while let Some((file, content)) = reads.next().await {
         match content? {
-            Some(content) => by_cluster
-                .entry(&file.cluster)
-                .or_default()
-                .extend(content.spans),
+            Some(content) => by_cluster.entry(&file.cluster).or_default().extend(content.spans),
             None => damaged.push(&file.name),
         }
     }
-    let mut own = by_cluster
-        .remove(backup.cluster.as_str())
-        .unwrap_or_default();
+    let mut own = by_cluster.remove(backup.cluster.as_str()).unwrap_or_default();
     own.sort_by_key(|span| (span.shard, span.after));
     let backup_at = backup.at.as_microsecond();
     let (mut until, mut incomplete) = (i64::MAX, Vec::new());
@@ -69,10 +59,7 @@ pub async fn read(
     match damaged[..] {
         [] => {}
         [only] => gaps.push(format!("{only} is damaged")),
-        [first, ..] => gaps.push(format!(
-            "{} files are damaged, including {first}",
-            damaged.len()
-        )),
+        [first, ..] => gaps.push(format!("{} files are damaged, including {first}", damaged.len())),
     }
     if own.is_empty() {
         gaps.push("the consent log is missing".to_owned());
@@ -87,11 +74,7 @@ pub async fn read(
         }
     }
     let related = by_cluster.into_values().collect();
-    let logs = Logs {
-        backup_at,
-        own,
-        related,
-    };
+    let logs = Logs { backup_at, own, related };
     Ok(Found { logs, until, gaps })
 }
 

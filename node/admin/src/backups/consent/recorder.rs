@@ -60,22 +60,12 @@ impl Progress {
     }
 
     fn is_due(&self) -> bool {
-        let delay = if self.is_expected() {
-            RETRY
-        } else {
-            self.retry_after
-        };
-        self.failure
-            .as_ref()
-            .is_none_or(|(_, at)| at.elapsed() >= delay)
+        let delay = if self.is_expected() { RETRY } else { self.retry_after };
+        self.failure.as_ref().is_none_or(|(_, at)| at.elapsed() >= delay)
     }
 
     fn lacks_changes(&self, node: &ClusterContext) -> bool {
-        let lacks = |r: &Replica| {
-            self.written
-                .get(&r.key())
-                .is_none_or(|at| *at < r.journal_end())
-        };
+        let lacks = |r: &Replica| self.written.get(&r.key()).is_none_or(|at| *at < r.journal_end());
         Replica::all(node).iter().any(lacks)
     }
 }
@@ -104,11 +94,7 @@ impl Recorder {
             let is_scheduled = self.scheduled.as_ref() == Some(place);
             let target = targets.entry(place.clone()).or_insert_with(|| {
                 let place = place.clone();
-                Arc::new(Target {
-                    place,
-                    is_scheduled,
-                    ..Target::default()
-                })
+                Arc::new(Target { place, is_scheduled, ..Target::default() })
             });
             let mut progress = target.progress.lock();
             if is_scheduled && !progress.is_required && known.contains(place) {
@@ -168,11 +154,7 @@ impl Recorder {
                 Some(writer) => writer,
                 None => Writer::open(&self.node, place, target.is_scheduled, &self.plan).await?,
             };
-            target
-                .progress
-                .lock()
-                .reached_at
-                .get_or_insert_with(Instant::now);
+            target.progress.lock().reached_at.get_or_insert_with(Instant::now);
             let writer = slot.insert(writer);
             writer.write(&self.node, is_last).await?;
             Ok::<_, BackupError>(writer.positions())
@@ -198,9 +180,7 @@ impl Recorder {
 
     fn problem(&self, target: &Target) -> Option<String> {
         let progress = target.progress.lock();
-        let is_slow = progress
-            .writing_since
-            .is_some_and(|at| at.elapsed() > SLOW_WRITE);
+        let is_slow = progress.writing_since.is_some_and(|at| at.elapsed() > SLOW_WRITE);
         let why = match &progress.failure {
             Some((error, _)) => error.clone(),
             None if is_slow => format!("a write has taken more than {} s", SLOW_WRITE.as_secs()),

@@ -24,11 +24,8 @@ impl Replica {
     /// The replicas in whose groups this node votes.
     pub(super) fn all(node: &ClusterContext) -> Vec<Replica> {
         let shards = node.shards.all().into_iter().map(Replica::Shard);
-        let all = [Replica::Catalog(node.catalog.clone())]
-            .into_iter()
-            .chain(shards);
-        all.filter(|replica| replica.group().members().voters.contains(&node.me))
-            .collect()
+        let all = [Replica::Catalog(node.catalog.clone())].into_iter().chain(shards);
+        all.filter(|replica| replica.group().members().voters.contains(&node.me)).collect()
     }
 
     fn group(&self) -> &Group {
@@ -104,9 +101,7 @@ impl Replica {
                 // A replica that is being removed loses its history, and would seem to have no changes.
                 if let sojourn_cluster::Role::Closed { reason } = &*group.role().borrow() {
                     let number = shard.number;
-                    return Err(BackupError::Store(format!(
-                        "shard {number} is closed: {reason}"
-                    )));
+                    return Err(BackupError::Store(format!("shard {number} is closed: {reason}")));
                 }
             }
         }

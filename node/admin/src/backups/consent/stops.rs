@@ -48,25 +48,15 @@ impl Written {
         if has_changed || self.may_be_ahead {
             // Writing would recreate a directory that has been moved or unmounted.
             if !archive.has(anchor).await? {
-                return Err(BackupError::Store(format!(
-                    "{} no longer has {anchor}",
-                    archive.name
-                )));
+                return Err(BackupError::Store(format!("{} no longer has {anchor}", archive.name)));
             }
             // A write that fails may still have replaced the file.
             self.stops = None;
             let name = format!("{STOPS}/{origin}.{}.{}.0", node.cluster, node.me);
-            let file = Stops {
-                index,
-                ..stops.clone()
-            };
+            let file = Stops { index, ..stops.clone() };
             archive.write_message(&name, &file).await?;
         }
-        *self = Written {
-            index,
-            stops: Some(stops),
-            may_be_ahead: has_changed,
-        };
+        *self = Written { index, stops: Some(stops), may_be_ahead: has_changed };
         Ok(())
     }
 }
@@ -86,10 +76,7 @@ pub(crate) async fn read(
                 None => _ = doubts.insert(format!("in {}, which is damaged", file.name)),
             }
         } else if file.origin == origin && file.written_at > backup.at {
-            doubts.insert(format!(
-                "of cluster {}, which may have been a rehearsal",
-                file.cluster
-            ));
+            doubts.insert(format!("of cluster {}, which may have been a rehearsal", file.cluster));
         }
     }
     if found.is_empty() {

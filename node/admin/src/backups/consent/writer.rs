@@ -53,16 +53,9 @@ impl Writer {
     ) -> Result<Writer, BackupError> {
         let (origin, restored) = {
             let state = node.catalog.state();
-            (
-                state.erasures.origin.clone(),
-                state.restored_consent.clone(),
-            )
+            (state.erasures.origin.clone(), state.restored_consent.clone())
         };
-        let origin = if origin.is_empty() {
-            node.cluster.clone()
-        } else {
-            origin
-        };
+        let origin = if origin.is_empty() { node.cluster.clone() } else { origin };
         let (owned, plan) = (place.to_owned(), plan.clone());
         let archive = tokio::task::spawn_blocking(move || {
             Archive::open(&owned, false, plan.credentials, plan.key_file.as_deref())
@@ -73,10 +66,7 @@ impl Writer {
         let found = match restored.filter(|_| is_scheduled) {
             Some(restored) => archive.list().await?.ids().pop().map(|id| {
                 let shards = (0..).map(Some).zip(restored.shard_starts.iter().copied());
-                (
-                    id.to_owned(),
-                    shards.chain([(None, restored.catalog_start)]).collect(),
-                )
+                (id.to_owned(), shards.chain([(None, restored.catalog_start)]).collect())
             }),
             None => {
                 let oldest = archive.oldest_of(&node.cluster).await?;
@@ -174,9 +164,7 @@ impl Writer {
             self.save(node).await?;
         }
         if let Some(applied) = self.positions().get(&None).copied() {
-            self.stops
-                .update(node, &self.archive, (&self.origin, &self.anchor), applied)
-                .await?;
+            self.stops.update(node, &self.archive, (&self.origin, &self.anchor), applied).await?;
         }
         outcome
     }
@@ -205,9 +193,7 @@ impl Writer {
         if !self.archive.has(&self.anchor).await? {
             self.is_lost = true;
             let (place, anchor) = (&self.archive.name, &self.anchor);
-            return Err(BackupError::Store(format!(
-                "{place} no longer has {anchor}"
-            )));
+            return Err(BackupError::Store(format!("{place} no longer has {anchor}")));
         }
         self.archive.write_message(&self.name, &self.file).await?;
         self.anchor.clone_from(&self.name);

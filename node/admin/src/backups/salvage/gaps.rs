@@ -48,10 +48,7 @@ pub(super) struct Gaps {
 /// Compares the survivors with the cluster's nodes and layout, as the newest catalog has them.
 pub(super) fn find(cluster: &ClusterState, coverage: &Coverage) -> Gaps {
     let times = coverage.shards.iter().flatten().map(|shard| shard.last_at);
-    let mut gaps = Gaps {
-        complete_until: times.max().unwrap_or(0),
-        ..Gaps::default()
-    };
+    let mut gaps = Gaps { complete_until: times.max().unwrap_or(0), ..Gaps::default() };
 
     let mut missing = Vec::new();
     let mut outdated = Vec::new();

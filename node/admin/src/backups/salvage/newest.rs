@@ -130,11 +130,9 @@ impl<'a> Selection<'a> {
         let mut candidates = Vec::new();
         for (number, survivor) in self.survivors.iter().enumerate() {
             match replay(survivor) {
-                Ok(Some((machine, position))) => candidates.push(Candidate {
-                    survivor: number,
-                    machine,
-                    position,
-                }),
+                Ok(Some((machine, position))) => {
+                    candidates.push(Candidate { survivor: number, machine, position })
+                }
                 Ok(None) => {}
                 Err(why) => damage.push(unusable(group, survivor, &why)),
             }
@@ -207,10 +205,7 @@ impl<'a> Selection<'a> {
 
     fn holder<M>(&self, candidate: &Candidate<M>) -> Holder {
         let survivor = &self.survivors[candidate.survivor];
-        Holder {
-            node: survivor.node,
-            was_truncated: survivor.was_truncated,
-        }
+        Holder { node: survivor.node, was_truncated: survivor.was_truncated }
     }
 
     /// The time of the survivor that is furthest behind, once all shards have been selected.

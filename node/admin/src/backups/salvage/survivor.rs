@@ -61,13 +61,7 @@ impl Survivor {
         let was_truncated = !host.report().torn.is_empty()
             || was_repaired(&dir.join("log"))
             || host.has_lost_entries();
-        Ok(Survivor {
-            dir,
-            was_truncated,
-            node: folder.node,
-            history: Arc::new(history),
-            host,
-        })
+        Ok(Survivor { dir, was_truncated, node: folder.node, history: Arc::new(history), host })
     }
 
     pub(super) async fn close(self) {

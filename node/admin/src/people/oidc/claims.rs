@@ -183,17 +183,12 @@ impl Claims {
     /// Every claim, sorted by name.
     pub fn to_proto(&self) -> Vec<TestedClaim> {
         let mut all = BTreeMap::new();
-        for (claims, from_user_info) in [
-            (&self.unused_user_info, true),
-            (&self.user_info, true),
-            (&self.id_token, false),
-        ] {
+        for (claims, from_user_info) in
+            [(&self.unused_user_info, true), (&self.user_info, true), (&self.id_token, false)]
+        {
             for (name, value) in claims.iter().filter(|(_, value)| !value.is_null()) {
-                let claim = TestedClaim {
-                    name: name.clone(),
-                    json: value.to_string(),
-                    from_user_info,
-                };
+                let claim =
+                    TestedClaim { name: name.clone(), json: value.to_string(), from_user_info };
                 all.insert(name, claim);
             }
         }
@@ -279,10 +274,8 @@ mod tests {
                 ("user.mails", json!({ "user": { "mails": [KIM] }, "email": KIM, "email_verified": verdict }), json!({})),
             ];
             for (claim, token, info) in cases {
-                let provider = LoginProvider {
-                    email_claim: claim.to_owned(),
-                    ..Default::default()
-                };
+                let provider =
+                    LoginProvider { email_claim: claim.to_owned(), ..Default::default() };
                 let mut claims = reported(&token, &info);
                 claims.chosen_claim.clone_from(&provider.email_claim);
                 let found = [claims.email(&provider).is_ok(), claims.matches(claim, KIM)];
@@ -306,10 +299,7 @@ mod tests {
 
     #[test]
     fn a_person_without_an_email_keeps_their_groups_and_the_chosen_claim() {
-        let provider = LoginProvider {
-            email_claim: "upn".to_owned(),
-            ..Default::default()
-        };
+        let provider = LoginProvider { email_claim: "upn".to_owned(), ..Default::default() };
         for email in [Value::Null, json!("")] {
             let token = json!({ "upn": KIM, "email": email, "groups": ["staff@example.org"] });
             let mut claims = reported(&token, &json!({ "email_verified": false }));

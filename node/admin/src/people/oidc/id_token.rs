@@ -56,9 +56,7 @@ impl Verifier<'_> {
         let token = Jwt::parse(token)?;
         let (algorithm, configuration) = (token.algorithm(), self.configuration);
         if !configuration.supports(algorithms, algorithm, "RS256") {
-            return Err(format!(
-                "its algorithm {algorithm:?} is not one that the provider lists"
-            ));
+            return Err(format!("its algorithm {algorithm:?} is not one that the provider lists"));
         }
         // Access tokens (`at+jwt`) and logout tokens are signed with the same keys.
         let kind = token.header.get("typ").and_then(Value::as_str);
@@ -81,9 +79,7 @@ impl Verifier<'_> {
     fn check_issuer(&self, claims: &Object) -> Result<(), String> {
         let (found, expected) = (text(claims, "iss")?, self.provider.issuer.as_str());
         // Google may leave out the scheme.
-        let bare = expected
-            .split_once("://")
-            .map_or(expected, |(_, rest)| rest);
+        let bare = expected.split_once("://").map_or(expected, |(_, rest)| rest);
         if [expected, bare, bare.trim_end_matches('/')].contains(&found) {
             return Ok(());
         }

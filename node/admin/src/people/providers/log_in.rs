@@ -20,11 +20,7 @@ pub(crate) async fn begin_login(
 ) -> Result<v1::BeginLoginResponse, Status> {
     let provider = required(&service.api, &request.provider)?;
     let secret = codes::generate();
-    let attempt = Attempt {
-        provider: &provider,
-        secret: &secret,
-        is_test: false,
-    };
+    let attempt = Attempt { provider: &provider, secret: &secret, is_test: false };
     let secrets = service.api.catalog.secrets(EVERYWHERE);
     let url = within(&call, service.logins.providers.begin(attempt, secrets)).await;
     let url = url.map_err(|why| {
@@ -45,11 +41,7 @@ pub(in crate::people) async fn finish_login(
     device: Device<'_>,
 ) -> Result<v1::LoginResponse, Status> {
     let provider = required(api, &request.provider)?;
-    let attempt = Attempt {
-        provider: &provider,
-        secret: &request.secret,
-        is_test: false,
-    };
+    let attempt = Attempt { provider: &provider, secret: &request.secret, is_test: false };
     if !attempt.has_state(&request.state) {
         let text = "this login was not started in this browser; start again";
         return Err(login::failed(api, call, "wrong_state", 0, text));
@@ -158,13 +150,9 @@ pub(super) fn identify(
     };
     let is_same =
         |id: &ExternalIdentity| id.issuer == identity.issuer && id.subject == identity.subject;
-    let known = Record::find(state, |_, person| {
-        person.identity.as_ref().is_some_and(is_same)
-    });
+    let known = Record::find(state, |_, person| person.identity.as_ref().is_some_and(is_same));
     let email = address(provider, claims).ok();
-    let holder = email
-        .as_ref()
-        .and_then(|email| Record::by_email(state, email));
+    let holder = email.as_ref().and_then(|email| Record::by_email(state, email));
     let mut record = match (known, &email) {
         (Some(known), _) if !invitation.is_empty() => {
             let text = format!(
@@ -214,10 +202,7 @@ pub(super) fn apply_rules(
     claims: &Claims,
     record: &mut Record,
 ) {
-    record
-        .principal
-        .grants
-        .retain(|grant| grant.profile != EXTERNAL);
+    record.principal.grants.retain(|grant| grant.profile != EXTERNAL);
     let mut mapped: BTreeMap<&str, Permissions> = BTreeMap::new();
     for rule in &provider.rules {
         let overridden =

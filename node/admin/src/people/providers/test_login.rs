@@ -20,11 +20,7 @@ pub(crate) async fn begin(
 ) -> Result<v1::BeginLoginTestResponse, Status> {
     let provider = required(&service.api, &request.provider)?;
     let secret = codes::generate();
-    let attempt = Attempt {
-        provider: &provider,
-        secret: &secret,
-        is_test: true,
-    };
+    let attempt = Attempt { provider: &provider, secret: &secret, is_test: true };
     let secrets = service.api.catalog.secrets(EVERYWHERE);
     let url = within(&call, service.logins.providers.begin(attempt, secrets)).await;
     let url = url.map_err(|why| failed(&provider, &why))?;
@@ -37,11 +33,7 @@ pub(crate) async fn finish(
     request: v1::FinishLoginTestRequest,
 ) -> Result<v1::LoginTest, Status> {
     let provider = required(&service.api, &request.provider)?;
-    let attempt = Attempt {
-        provider: &provider,
-        secret: &request.secret,
-        is_test: true,
-    };
+    let attempt = Attempt { provider: &provider, secret: &request.secret, is_test: true };
     let code = code_in(attempt, &request.redirected_url)?;
     let claims = log_in::fetch_claims(service, &call, attempt, &code).await;
     let claims = claims.map_err(|why| failed(&provider, &why))?;
@@ -94,11 +86,7 @@ fn evaluate(state: &AccessState, provider: &LoginProvider, claims: &Claims) -> v
             let text = log_in::explain_no_access(provider, claims);
             return Err(refused("no_access", text));
         }
-        let device = Device {
-            caller: &Caller::ANONYMOUS,
-            browser: false,
-            client: "",
-        };
+        let device = Device { caller: &Caller::ANONYMOUS, browser: false, client: "" };
         sessions::start(state, &mut AccessChange::default(), record, device)
     });
     if let Err(refusal) = admitted {
@@ -128,9 +116,5 @@ fn explain(
     } else {
         String::new()
     };
-    v1::TestedRule {
-        rule: Some(rule.clone()),
-        matches,
-        note,
-    }
+    v1::TestedRule { rule: Some(rule.clone()), matches, note }
 }

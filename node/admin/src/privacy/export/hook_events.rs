@@ -32,12 +32,7 @@ impl HookExport {
             let line = content.map(|(mut line, is_whole)| {
                 line["kind"] = "hook_event".into();
                 line["hook"] = kept.hook.into();
-                line["state"] = if kept.is_waiting {
-                    "waiting"
-                } else {
-                    "dropped"
-                }
-                .into();
+                line["state"] = if kept.is_waiting { "waiting" } else { "dropped" }.into();
                 line["received_at"] = Time(kept.event.at).to_string().into();
                 (line.to_string(), is_whole)
             });
@@ -75,9 +70,7 @@ impl HookExport {
     }
 
     fn is_in(&self, json: &Json) -> bool {
-        self.person
-            .find_in(&self.read(json))
-            .is_some_and(|how| self.is_theirs(how))
+        self.person.find_in(&self.read(json)).is_some_and(|how| self.is_theirs(how))
     }
 
     /// The person's part of an event, and whether that is all of it; `None` if it cannot be separated from other people's.
@@ -89,10 +82,7 @@ impl HookExport {
                 if !self.narrow(&mut body) && (request.events > 1 || has_rows) {
                     return None;
                 }
-                (
-                    body == parse(&request.body),
-                    json!({ "query": request.query, "body": body }),
-                )
+                (body == parse(&request.body), json!({ "query": request.query, "body": body }))
             }
             (None, signal) => {
                 let signal = signal.as_ref()?;
@@ -104,9 +94,7 @@ impl HookExport {
                 )
             }
         };
-        self.person
-            .is_alone_in(&self.read(&content))
-            .then_some((content, is_whole))
+        self.person.is_alone_in(&self.read(&content)).then_some((content, is_whole))
     }
 
     /// Reduces each list that has the person to their items. Returns whether one was a batch, rather than plain values

@@ -23,9 +23,7 @@ fn value(value: &Value) -> Json {
 }
 
 fn values<'a>(all: impl IntoIterator<Item = (&'a String, &'a Value)>) -> Json {
-    let all = all
-        .into_iter()
-        .map(|(name, one)| (name.clone(), value(one)));
+    let all = all.into_iter().map(|(name, one)| (name.clone(), value(one)));
     Json::Object(all.collect::<Map<_, _>>())
 }
 
@@ -64,11 +62,7 @@ pub(super) fn customer(workspace: &str, customer: &Customer, audiences: &Audienc
         |fact| json!({ "journey": fact.journey, "path": fact.path, "value": value(&fact.value) }),
     );
     // A conflict's owner is another person, so only the identifier that this customer's signals carried is exported.
-    let conflicts = customer
-        .links
-        .conflicts
-        .iter()
-        .map(|c| identifier(&c.identifier));
+    let conflicts = customer.links.conflicts.iter().map(|c| identifier(&c.identifier));
     let groups = customer.assignments.iter().map(|((journey, split), one)| {
         json!({ "journey": journey, "split": split, "group": one.group, "at": time(one.at) })
     });
@@ -96,9 +90,8 @@ pub(super) fn suppressions(
 ) -> Vec<String> {
     let (mut lines, mut events) = (BTreeMap::new(), Vec::new());
     for address in addresses {
-        for change in catalog
-            .suppression_feed
-            .of_address(workspace, &hashed_address(workspace, &address))
+        for change in
+            catalog.suppression_feed.of_address(workspace, &hashed_address(workspace, &address))
         {
             let line = json!({
                 "kind": "suppression_event",
@@ -145,10 +138,7 @@ pub(super) fn topics<'a>(
 }
 
 fn suppression(address: &str, entry: &v1::Suppression) -> String {
-    let reason = entry
-        .reason()
-        .as_str_name()
-        .trim_start_matches("SUPPRESSION_REASON_");
+    let reason = entry.reason().as_str_name().trim_start_matches("SUPPRESSION_REASON_");
     let line = json!({
         "kind": "suppression",
         "address": address,
@@ -161,10 +151,7 @@ fn suppression(address: &str, entry: &v1::Suppression) -> String {
 }
 
 pub(super) fn execution(workspace: &str, execution: &Execution) -> String {
-    let facts = execution
-        .facts
-        .iter()
-        .map(|(path, fact)| (path, &fact.value));
+    let facts = execution.facts.iter().map(|(path, fact)| (path, &fact.value));
     let line = json!({
         "kind": "execution",
         "id": execution.id(workspace).to_string(),
@@ -195,10 +182,7 @@ pub(crate) fn signal(at: Time, signal: &v1::Signal) -> String {
         "time": signal.time.map(|micros| time(Time(micros))),
         "identifiers": identifiers.collect::<Json>(),
     });
-    let raw = [
-        ("data", &signal.data[..]),
-        ("attributes", &signal.attributes[..]),
-    ];
+    let raw = [("data", &signal.data[..]), ("attributes", &signal.attributes[..])];
     with_raw(&head, &raw)
 }
 
@@ -248,9 +232,7 @@ fn event(execution: &str, event: &Event) -> Option<String> {
             raw.push(("body", action.body.as_slice()));
             json!({ "kind": "action", "action": action.kind.word(), "to": action.to, "place": action.place })
         }
-        EventKind::Settled {
-            action, outcome, ..
-        } => {
+        EventKind::Settled { action, outcome, .. } => {
             let (result, detail) = match outcome {
                 ActionOutcome::Done { detail } => ("done", detail),
                 ActionOutcome::Failed { error } => ("failed", error),
@@ -270,22 +252,11 @@ fn event(execution: &str, event: &Event) -> Option<String> {
         EventKind::Migrated(migrated) => {
             json!({ "kind": "event", "event": "migrated", "version": migrated.version, "stage": migrated.stage })
         }
-        EventKind::Ended {
-            status, outcome, ..
-        } => {
+        EventKind::Ended { status, outcome, .. } => {
             json!({ "kind": "event", "event": "ended", "status": status.word(), "outcome": outcome })
         }
-        EventKind::Fact {
-            path: name,
-            value: new,
-            changed: true,
-            ..
-        }
-        | EventKind::Variable {
-            name,
-            value: new,
-            changed: true,
-        }
+        EventKind::Fact { path: name, value: new, changed: true, .. }
+        | EventKind::Variable { name, value: new, changed: true }
         | EventKind::Kept { name, value: new } => {
             json!({ "kind": "event", "event": "set", "name": name, "value": value(new) })
         }

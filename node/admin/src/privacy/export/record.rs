@@ -75,23 +75,12 @@ pub(crate) async fn page(
             let text = format!("no customer {key} exists in workspace {workspace}");
             return Err(with_reason(Code::NotFound, "not_found", text));
         };
-        let mut page = Page {
-            shard: &shard,
-            hash,
-            record,
-            lines: Vec::new(),
-            bytes: 0,
-        };
+        let mut page = Page { shard: &shard, hash, record, lines: Vec::new(), bytes: 0 };
         let mut next = Some(cursor);
         while let Some(cursor) = next.filter(|_| !page.is_full()) {
-            next = page
-                .step(cursor, catalog.as_deref())
-                .map_err(|e| unreadable(&e))?;
+            next = page.step(cursor, catalog.as_deref()).map_err(|e| unreadable(&e))?;
         }
-        Ok(ExportedPage {
-            lines: page.lines,
-            cursor: next.encode(),
-        })
+        Ok(ExportedPage { lines: page.lines, cursor: next.encode() })
     })
     .await
 }
@@ -130,11 +119,9 @@ impl Page<'_> {
                     let audiences = audiences.unwrap_or_default();
                     self.push(lines::customer(workspace, &record.customer, &audiences));
                     if let Some(catalog) = catalog {
-                        let addresses = ADDRESSES
-                            .iter()
-                            .flat_map(|name| addresses_of(&record.customer, name));
-                        self.lines
-                            .extend(lines::suppressions(catalog, workspace, addresses));
+                        let addresses =
+                            ADDRESSES.iter().flat_map(|name| addresses_of(&record.customer, name));
+                        self.lines.extend(lines::suppressions(catalog, workspace, addresses));
                     }
                 }
                 Cursor::Active(0)
@@ -169,9 +156,7 @@ impl Page<'_> {
                     let decision = Decision::decode(&entry.bytes)?;
                     let is_theirs = decision.workspace == workspace && decision.customer == *key;
                     if is_theirs && (entry.index, entry.sub) >= (index, sub) {
-                        lines::decision(&decision)
-                            .into_iter()
-                            .for_each(|line| self.push(line));
+                        lines::decision(&decision).into_iter().for_each(|line| self.push(line));
                     }
                     Ok(true)
                 })?;

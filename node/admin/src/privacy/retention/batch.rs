@@ -88,9 +88,7 @@ pub(super) async fn start(
             ..Default::default()
         })))
     };
-    let stored = api
-        .catalog
-        .change_unviewed(ACTOR, limits::DEADLINE, prepare);
+    let stored = api.catalog.change_unviewed(ACTOR, limits::DEADLINE, prepare);
     stored.await.map_err(errors::not_changed)?;
     api.privacy.requested.notify_one();
     Ok(id)
@@ -130,10 +128,7 @@ async fn erase(api: &PrivacyService, batch: &Erasure, candidate: &Erasure) -> Re
     let period = Period::of(&api.catalog.state(), workspace, CUSTOMERS);
     let applies = period.is_some_and(|period| before <= cutoff(period.days, clock::wall().0));
     // Unlike in other erasures, the customer's own record goes first: only it can tell whether they are still inactive.
-    let unless_active = EraseRecord {
-        inactive_before: Some(before),
-        ..step(own)
-    };
+    let unless_active = EraseRecord { inactive_before: Some(before), ..step(own) };
     if !(applies && submit(api, workspace, unless_active).await?) {
         let found = records::inspect(api, &CallContext::internal(), workspace, own.clone()).await?;
         if found.erased_at < batch.at {
@@ -143,10 +138,7 @@ async fn erase(api: &PrivacyService, batch: &Erasure, candidate: &Erasure) -> Re
     }
     for id in pointers {
         let found = records::inspect(api, &CallContext::internal(), workspace, id.clone()).await?;
-        let as_inspected = EraseRecord {
-            revision: Some(found.revision),
-            ..step(id)
-        };
+        let as_inspected = EraseRecord { revision: Some(found.revision), ..step(id) };
         let is_due = found.erased_at < batch.at && !found.pointer.is_empty();
         if is_due && !submit(api, workspace, as_inspected).await? {
             return Err(merging());
@@ -168,9 +160,7 @@ fn finish(batch: &mut Erasure, erased: &[bool], state: &CatalogState) -> Erasure
     }
     let candidates = std::mem::take(&mut batch.candidates).into_iter();
     for (mut customer, _) in candidates.zip(erased).filter(|(_, erased)| **erased) {
-        change
-            .lift
-            .extend(records::hide_addresses(&mut customer, state).lift);
+        change.lift.extend(records::hide_addresses(&mut customer, state).lift);
         batch.record_counts.push(customer.records.len() as u32);
         batch.address_counts.push(customer.addresses.len() as u32);
         batch.records.extend(customer.records);

@@ -15,11 +15,7 @@ pub(in crate::privacy) async fn get(
     _: &CallContext,
     request: &v1::GetRetentionRequest,
 ) -> Result<v1::RetentionPolicy, Status> {
-    Ok(policy(
-        &api.catalog.state(),
-        workspace(&request.workspace)?,
-        HISTORY,
-    ))
+    Ok(policy(&api.catalog.state(), workspace(&request.workspace)?, HISTORY))
 }
 
 pub(in crate::privacy) async fn set(

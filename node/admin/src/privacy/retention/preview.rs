@@ -122,9 +122,7 @@ pub(super) async fn dry_run(
         }
         let named = usize::try_from(progress.counts.0.inactive).unwrap_or(usize::MAX);
         let room = EXAMPLES.saturating_sub(named);
-        response
-            .examples
-            .extend(found.examples.into_iter().take(room));
+        response.examples.extend(found.examples.into_iter().take(room));
         add(&mut progress.counts.0, found.counts.unwrap_or_default());
         progress.after = found.next.map(Hex);
         progress.shard += u16::from(found.next.is_none());

@@ -91,20 +91,10 @@ pub(in crate::privacy) async fn run(service: PrivacyService) {
             if failed.contains_key(&workspace) {
                 continue;
             }
-            let pass = Pass {
-                api,
-                workspace: &workspace,
-                period,
-                run,
-                candidates: Vec::new(),
-            };
+            let pass = Pass { api, workspace: &workspace, period, run, candidates: Vec::new() };
             if let Err(status) = Box::pin(pass.complete()).await {
                 let why = status.message();
-                tracing::warn!(
-                    workspace,
-                    why,
-                    "a retention run stopped and will be repeated"
-                );
+                tracing::warn!(workspace, why, "a retention run stopped and will be repeated");
                 failed.insert(workspace, Instant::now());
             }
         }
@@ -119,9 +109,7 @@ fn due(api: &PrivacyService) -> Vec<(String, Period, Run)> {
         let name = saved.workspace.as_str();
         require_open(api, name).ok()?;
         let period = Period::of(&state, name, CUSTOMERS)?;
-        let run = Run::latest(&state, name)
-            .unwrap_or_default()
-            .next(period, now)?;
+        let run = Run::latest(&state, name).unwrap_or_default().next(period, now)?;
         let mut open = state.erasures.open();
         let is_busy = open.any(|e| e.workspace == name && !e.candidates.is_empty());
         (!is_busy).then(|| (name.to_owned(), period, run))
@@ -166,13 +154,9 @@ impl Pass<'_> {
         let text = serde_json::to_string(&self.run).ok();
         let prepare =
             |state: &CatalogState| Ok(settings::change(state, workspace, LATEST_RUN, text));
-        let noted = api
-            .catalog
-            .change_unviewed(ACTOR, limits::DEADLINE, prepare);
+        let noted = api.catalog.change_unviewed(ACTOR, limits::DEADLINE, prepare);
         noted.await.map_err(errors::not_changed)?;
-        let Run {
-            erased, postponed, ..
-        } = self.run;
+        let Run { erased, postponed, .. } = self.run;
         tracing::info!(workspace, erased, postponed, "applied the retention period");
         Ok(())
     }
@@ -197,12 +181,7 @@ impl Pass<'_> {
         }
         let (api, workspace, mut each) = (self.api, self.workspace, Vec::new());
         for id in records {
-            each.push(batch::candidate(
-                api,
-                workspace,
-                id,
-                self.run.inactive_before,
-            ));
+            each.push(batch::candidate(api, workspace, id, self.run.inactive_before));
         }
         let each = futures::stream::iter(each).buffered(CONCURRENCY);
         for inspected in each.collect::<Vec<_>>().await {
@@ -250,23 +229,13 @@ mod tests {
 
     #[test]
     fn runs_are_daily_and_a_jump_of_the_clock_moves_the_cutoff_by_a_week_at_most() {
-        let period = Period {
-            days: 30,
-            revision: 5,
-            set_at: 100 * DAY,
-        };
+        let period = Period { days: 30, revision: 5, set_at: 100 * DAY };
         let first = Run::default().next(period, 100 * DAY).unwrap();
         assert_eq!(first.inactive_before, 70 * DAY);
         assert!(first.next(period, 101 * DAY - 1).is_none());
-        assert_eq!(
-            first.next(period, 101 * DAY).unwrap().inactive_before,
-            71 * DAY
-        );
+        assert_eq!(first.next(period, 101 * DAY).unwrap().inactive_before, 71 * DAY);
         let jumped = first.next(period, 5_000 * DAY).unwrap();
         assert_eq!(jumped.inactive_before, 77 * DAY);
-        assert_eq!(
-            jumped.next(period, 102 * DAY).unwrap().inactive_before,
-            72 * DAY
-        );
+        assert_eq!(jumped.next(period, 102 * DAY).unwrap().inactive_before, 72 * DAY);
     }
 }

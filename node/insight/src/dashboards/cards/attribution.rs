@@ -42,11 +42,7 @@ pub(super) fn table(plan: &Plan, report: &Attribution) -> Table {
         |model: &str, channel: &str| report.cases.as_ref()?.get(model)?.get(channel).copied();
     let count = |conversions: u64, key: &str, condition: &Value| {
         let paths = cases("total", key).unwrap_or_default();
-        cell(
-            Some(conversions as f64),
-            CardUnit::Count,
-            records(Some(paths), condition),
-        )
+        cell(Some(conversions as f64), CardUnit::Count, records(Some(paths), condition))
     };
     let (mut rows, mut keys) = (Vec::new(), Vec::new());
     for (channel, credit) in credits {
@@ -92,15 +88,8 @@ pub(super) fn table(plan: &Plan, report: &Attribution) -> Table {
     let value = variable.map(|variable| named(format!("Sum of {}", short_name(variable))));
     let name = MODELS.iter().find(|(key, _)| *key == model);
     let card = CardResult {
-        metric: format!(
-            "Conversions by channel, {} model",
-            name.map_or(model, |(_, name)| *name)
-        ),
-        row_heading: plan
-            .card
-            .channel
-            .as_deref()
-            .map_or_else(|| "Channel".to_owned(), short_name),
+        metric: format!("Conversions by channel, {} model", name.map_or(model, |(_, name)| *name)),
+        row_heading: plan.card.channel.as_deref().map_or_else(|| "Channel".to_owned(), short_name),
         columns: std::iter::once(named("Conversions")).chain(value).collect(),
         rows,
         ..Default::default()

@@ -45,10 +45,7 @@ impl<'a> Progress<'a> {
 
 pub(super) fn table(plan: &Plan, report: &Retention) -> Result<Table, String> {
     let (unit, metric) = (plan.cohort_unit(), plan.card.metric());
-    let cohorts = report
-        .cohorts
-        .iter()
-        .map(|cohort| Progress::new(cohort, metric));
+    let cohorts = report.cohorts.iter().map(|cohort| Progress::new(cohort, metric));
     let cohorts = cohorts.collect::<Result<Vec<_>, _>>()?;
     let periods = cohorts.iter().map(|cohort| cohort.counts.len()).max();
     let periods = periods.unwrap_or_default();
@@ -62,25 +59,18 @@ pub(super) fn table(plan: &Plan, report: &Retention) -> Result<Table, String> {
             },
             None => CardCell::default(),
         };
-        let start = bounds[0]
-            .as_ref()
-            .and_then(|time| time.parse::<Timestamp>().ok())
-            .unwrap_or_default();
+        let start =
+            bounds[0].as_ref().and_then(|time| time.parse::<Timestamp>().ok()).unwrap_or_default();
         let day = plan.setting.zone.to_datetime(start).date();
         let grain = Grain::named(unit).unwrap_or(Grain::Week);
         let cells = std::iter::once(count(cohort.size, &members)).chain((0..periods).map(cell));
-        CardRow {
-            heading: Some(headings::period(plan, grain, day)),
-            cells: cells.collect(),
-        }
+        CardRow { heading: Some(headings::period(plan, grain, day)), cells: cells.collect() }
     };
     let mut rows: Vec<CardRow> = cohorts.iter().map(row).collect();
     let mut notes = Vec::new();
     if !rows.is_empty() {
         rows.push(average(plan, report, periods));
-        notes.push(format!(
-            "the average for each {unit} pools the cohorts that have completed it"
-        ));
+        notes.push(format!("the average for each {unit} pools the cohorts that have completed it"));
     }
     if plan.card.paths.is_some() && plan.card.of == Some(CohortsOf::Paths) {
         notes.push(
@@ -144,9 +134,7 @@ fn average(plan: &Plan, report: &Retention, periods: usize) -> CardRow {
     let everyone = count(everyone, &members(plan, Value::Null));
     CardRow {
         heading: Some(heading("Average", CardHeadingKind::Total)),
-        cells: std::iter::once(everyone)
-            .chain((0..periods).map(cell))
-            .collect(),
+        cells: std::iter::once(everyone).chain((0..periods).map(cell)).collect(),
     }
 }
 

@@ -43,11 +43,7 @@ pub(in crate::dashboards) fn emails(plans: &[Plan], tables: &[Table]) -> Result<
     // The other parts would only repeat these, or report that no email has failed.
     let mut warnings = sent.card.warnings.clone();
     let of_revenue = last.card.warnings.iter();
-    warnings.extend(
-        of_revenue
-            .filter(|one| !sent.card.warnings.contains(one))
-            .cloned(),
-    );
+    warnings.extend(of_revenue.filter(|one| !sent.card.warnings.contains(one)).cloned());
     if places.iter().flatten().any(|at| *at == Place::Unknown) {
         warnings.push(UNKNOWN.to_owned());
     }
@@ -67,12 +63,7 @@ pub(in crate::dashboards) fn emails(plans: &[Plan], tables: &[Table]) -> Result<
             notes,
             ..sent.card.clone()
         },
-        columns: Axis(
-            Key::ordinals(columns.len())
-                .into_iter()
-                .zip(columns)
-                .collect(),
-        ),
+        columns: Axis(Key::ordinals(columns.len()).into_iter().zip(columns).collect()),
         rows,
         cells: all,
         empty: cells(tables, |_| Place::Empty),
@@ -100,10 +91,8 @@ fn cells(tables: &[Table], row: impl Fn(usize) -> Place) -> Vec<CardCell> {
         let counted = find(part, &Key::Value("1".to_owned()));
         let both = counted.value.zip(total.value.filter(|all| *all > 0.0));
         let rate = both.map(|(counted, all)| counted / all);
-        cells.push(CardCell {
-            base: total.records,
-            ..cell(rate, CardUnit::Share, counted.records)
-        });
+        cells
+            .push(CardCell { base: total.records, ..cell(rate, CardUnit::Share, counted.records) });
     }
     cells
 }

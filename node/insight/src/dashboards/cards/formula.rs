@@ -43,12 +43,8 @@ pub(in crate::dashboards) fn combined(
     let row = |row: usize| (0..columns.0.len()).map(|column| at(row, column)).collect();
     let cells: Vec<Vec<CardCell>> = (0..rows.0.len()).map(row).collect();
     let mut ranked = Vec::from_iter(rows.0.into_iter().zip(cells));
-    let size = |cells: &[CardCell]| {
-        cells
-            .last()
-            .and_then(|total| total.value)
-            .map_or(-1.0, f64::abs)
-    };
+    let size =
+        |cells: &[CardCell]| cells.last().and_then(|total| total.value).map_or(-1.0, f64::abs);
     ranked.sort_by(|((a, _), left), ((b, _), right)| match (a, b) {
         (Key::Value(_), Key::Value(_)) => size(right).total_cmp(&size(left)),
         _ => a.cmp(b),
@@ -86,10 +82,7 @@ pub(in crate::dashboards) fn combined(
 fn evaluate<'a>(formula: &Formula, terms: impl Iterator<Item = Option<&'a CardCell>>) -> CardCell {
     let terms: Vec<CardCell> = terms.map(|t| t.cloned().unwrap_or_default()).collect();
     let values: Vec<Option<f64>> = terms.iter().map(|term| term.value).collect();
-    CardCell {
-        terms,
-        ..cell(formula.evaluate(&values), CardUnit::Number, None)
-    }
+    CardCell { terms, ..cell(formula.evaluate(&values), CardUnit::Number, None) }
 }
 
 /// The periods that are missing where one term's events end before another's begin.
@@ -99,12 +92,7 @@ fn gaps(axis: &Axis, plan: &Plan) -> Vec<(Key, CardHeading)> {
         if let (Key::Period(grain, first), Key::Period(_, end)) = (before, after) {
             let days = (1..).map(|count| grain.shift(*first, count));
             let days = days.take_while(|day| day < end);
-            let entry = |day| {
-                (
-                    Key::Period(*grain, day),
-                    headings::period(plan, *grain, day),
-                )
-            };
+            let entry = |day| (Key::Period(*grain, day), headings::period(plan, *grain, day));
             missing.extend(days.take(limits::CARD_EMPTY_PERIODS).map(entry));
         }
     }

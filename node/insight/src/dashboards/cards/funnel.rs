@@ -27,22 +27,13 @@ impl<'a> Counts<'a> {
     ) -> Counts<'a> {
         reached.resize(plan.card.steps.len(), 0);
         in_progress.resize(plan.card.steps.len(), 0);
-        Counts {
-            plan,
-            reached,
-            in_progress,
-            group,
-        }
+        Counts { plan, reached, in_progress, group }
     }
 
     /// The condition for paths in a `state` at a step, counted from 0.
     fn condition(&self, state: &str, step: usize) -> Value {
         let mut condition = self.plan.at_step(state, step);
-        set(
-            &mut condition["funnel"],
-            "at",
-            json!(Vec::from_iter(self.group)),
-        );
+        set(&mut condition["funnel"], "at", json!(Vec::from_iter(self.group)));
         condition
     }
 
@@ -84,10 +75,8 @@ pub(super) fn table(plan: &Plan, report: &Funnel) -> Table {
     let steps: Vec<CardHeading> = steps.collect();
     let last = steps.len() - 1;
     let reached = report.steps.iter().map(|step| step.reached);
-    let in_progress = report
-        .steps
-        .iter()
-        .map(|step| step.in_progress.flatten().unwrap_or_default());
+    let in_progress =
+        report.steps.iter().map(|step| step.in_progress.flatten().unwrap_or_default());
     let overall = Counts::new(plan, reached.collect(), in_progress.collect(), None);
     // Without a window, only the end of an execution shows that a path will get no further.
     let stopped = match (card.has_window(), &card.stages_of) {
@@ -104,10 +93,7 @@ pub(super) fn table(plan: &Plan, report: &Funnel) -> Table {
                 true => cells.extend(overall.stopped(step..step + 1)),
                 false => cells.extend(stopped.iter().map(|_| CardCell::default())),
             }
-            let median = report
-                .steps
-                .get(step)
-                .and_then(|step| step.from_prev.as_ref()?.median);
+            let median = report.steps.get(step).and_then(|step| step.from_prev.as_ref()?.median);
             let condition = overall.condition("reached", step);
             let timed = median.and_then(|_| records(Some(overall.reached[step]), &condition));
             cells.push(cell(median, CardUnit::Seconds, timed));
@@ -146,9 +132,7 @@ pub(super) fn table(plan: &Plan, report: &Funnel) -> Table {
     for group in &groups {
         let found = group.index.map(|at| &found[at]);
         let reached = found.map(|found| found.reached.clone()).unwrap_or_default();
-        let in_progress = found
-            .and_then(|found| found.in_progress.clone())
-            .unwrap_or_default();
+        let in_progress = found.and_then(|found| found.in_progress.clone()).unwrap_or_default();
         let counts = Counts::new(plan, reached, in_progress, Some(&group.at));
         rows.push(row(group.heading.clone(), &counts));
     }
@@ -164,10 +148,7 @@ pub(super) fn table(plan: &Plan, report: &Funnel) -> Table {
         metric,
         row_heading: headings::title(axis),
         columns: columns.chain(stopped).collect(),
-        notes: split_note(plan)
-            .into_iter()
-            .chain(card.by.iter().map(repeated))
-            .collect(),
+        notes: split_note(plan).into_iter().chain(card.by.iter().map(repeated)).collect(),
         rows,
         ..Default::default()
     };

@@ -13,15 +13,8 @@ use sojourn_paths::Property;
 use sojourn_paths::report::types::AxisEntry;
 use sojourn_proto::v1::{CardHeading, CardHeadingKind};
 
-const WEEKDAYS: [&str; 7] = [
-    "Monday",
-    "Tuesday",
-    "Wednesday",
-    "Thursday",
-    "Friday",
-    "Saturday",
-    "Sunday",
-];
+const WEEKDAYS: [&str; 7] =
+    ["Monday", "Tuesday", "Wednesday", "Thursday", "Friday", "Saturday", "Sunday"];
 
 /// One row or column.
 pub(super) struct Group {
@@ -64,10 +57,7 @@ pub(super) fn groups(plan: &Plan, axis: &str, keys: &[AxisEntry]) -> Vec<Group> 
         Some(plan.setting.zone.to_datetime(from).date())
     };
     let days: Vec<Date> = keys.iter().filter_map(day_of).collect();
-    let is_ordinal = matches!(
-        axis.trim_start_matches("begun_"),
-        "hour" | "weekday" | "version"
-    );
+    let is_ordinal = matches!(axis.trim_start_matches("begun_"), "hour" | "weekday" | "version");
     let key_of = |entry: &AxisEntry| match (&entry.key, grain.zip(day_of(entry))) {
         (_, Some((grain, day))) => Key::Period(grain, day),
         (Some(name), _) => match name.parse() {

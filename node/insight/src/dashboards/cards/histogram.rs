@@ -42,11 +42,7 @@ pub(super) fn table(plan: &Plan, report: &Funnel) -> Result<Table, String> {
             count(times.n, &converted),
             of_all(times.n, &converted),
             CardCell::default(),
-            cell(
-                times.median,
-                CardUnit::Seconds,
-                records(Some(times.n), &converted),
-            ),
+            cell(times.median, CardUnit::Seconds, records(Some(times.n), &converted)),
         ],
     });
     let columns = ["Converted", "Share", "Cumulative", "Median time"].map(named);
@@ -61,11 +57,7 @@ pub(super) fn table(plan: &Plan, report: &Funnel) -> Result<Table, String> {
         rows,
         ..Default::default()
     };
-    let empty = vec![
-        count(0, &converted),
-        of_all(0, &converted),
-        CardCell::default(),
-    ];
+    let empty = vec![count(0, &converted), of_all(0, &converted), CardCell::default()];
     let keys = (keys, Key::ordinals(columns.len()));
     Ok(Table::new(card, keys, empty))
 }

@@ -21,10 +21,7 @@ pub(super) fn table(plan: &Plan, report: &Pivot) -> Result<Table, String> {
         Some(axis) => headings::groups(plan, axis, keys),
         None => Vec::new(),
     };
-    let (rows, columns) = (
-        groups(&card.by, &report.rows),
-        groups(&card.split, &report.columns),
-    );
+    let (rows, columns) = (groups(&card.by, &report.rows), groups(&card.split, &report.columns));
     let row = |group: Option<&Group>| {
         let found = match group {
             Some(group) => group.index.and_then(|at| report.table.get(at)),
@@ -50,20 +47,13 @@ pub(super) fn table(plan: &Plan, report: &Pivot) -> Result<Table, String> {
         row_heading: card.by.as_deref().map(headings::title).unwrap_or_default(),
         columns: headings.chain([last]).collect(),
         rows: rows.iter().map(Some).chain([None]).map(row).collect(),
-        warnings: without_amounts(plan, report)
-            .into_iter()
-            .chain(narrowed(plan))
-            .collect(),
+        warnings: without_amounts(plan, report).into_iter().chain(narrowed(plan)).collect(),
         notes: notes(plan, report),
         metric,
         ..Default::default()
     };
     let keys = (headings::keys(&rows), headings::keys(&columns));
-    Ok(Table::new(
-        result,
-        keys,
-        vec![measure(plan, None, [None, None])],
-    ))
+    Ok(Table::new(result, keys, vec![measure(plan, None, [None, None])]))
 }
 
 fn label(plan: &Plan) -> String {
@@ -79,12 +69,8 @@ fn label(plan: &Plan) -> String {
         Metric::Sum => (format!("Sum of {variable}"), "for"),
         Metric::Mean => (format!("Mean of {variable}"), "for"),
     };
-    let titles = Vec::from_iter(
-        plan.card
-            .activities
-            .iter()
-            .map(|name| format!("“{}”", plan.title(name))),
-    );
+    let titles =
+        Vec::from_iter(plan.card.activities.iter().map(|name| format!("“{}”", plan.title(name))));
     if !titles.is_empty() {
         label = format!("{label} {link} {}", titles.join(" or "));
     }
@@ -108,12 +94,7 @@ fn measure(plan: &Plan, found: Option<&PivotCell>, groups: [Option<&Group>; 2]) 
     };
     let paths = found.map_or(0, |found| found.cases);
     let amounts = found.and_then(|found| found.value.as_ref());
-    let valued = || {
-        records(
-            Some(amounts.map_or(0, |amounts| amounts.n)),
-            &condition("value"),
-        )
-    };
+    let valued = || records(Some(amounts.map_or(0, |amounts| amounts.n)), &condition("value"));
     match plan.card.metric() {
         Metric::Paths => count(paths, &condition("cases")),
         Metric::Customers => {
@@ -137,10 +118,7 @@ fn measure(plan: &Plan, found: Option<&PivotCell>, groups: [Option<&Group>; 2]) 
             if merged > 0 {
                 rated["merged"] = json!(false);
             }
-            share(
-                (converted, &condition("converted")),
-                (paths - merged, &rated),
-            )
+            share((converted, &condition("converted")), (paths - merged, &rated))
         }
         Metric::Wait => {
             let median = found.and_then(|found| found.wait.as_ref()?.median);
@@ -156,11 +134,7 @@ fn measure(plan: &Plan, found: Option<&PivotCell>, groups: [Option<&Group>; 2]) 
             let sum = amounts.map_or(0.0, |amounts| amounts.sum);
             cell(Some(sum), CardUnit::Number, valued())
         }
-        Metric::Mean => cell(
-            amounts.and_then(|amounts| amounts.mean),
-            CardUnit::Number,
-            valued(),
-        ),
+        Metric::Mean => cell(amounts.and_then(|amounts| amounts.mean), CardUnit::Number, valued()),
     }
 }
 
@@ -190,18 +164,10 @@ fn narrowed(plan: &Plan) -> Option<String> {
     // A card that counts paths with its own `where` is meant to do this.
     let own = card.all_conditions().flat_map(Conditions::properties);
     let own = own.filter(|_| matches!(metric, Metric::Conversion | Metric::DropOffs));
-    let property = filters
-        .chain(own)
-        .find(|property| matches!(property, Property::Event(_)))?;
-    let event = if metric == Metric::DropOffs {
-        "whose last event has"
-    } else {
-        "with an event that has"
-    };
-    Some(format!(
-        "only {} {event} the selected {property} are counted",
-        noun(plan).to_lowercase()
-    ))
+    let property = filters.chain(own).find(|property| matches!(property, Property::Event(_)))?;
+    let event =
+        if metric == Metric::DropOffs { "whose last event has" } else { "with an event that has" };
+    Some(format!("only {} {event} the selected {property} are counted", noun(plan).to_lowercase()))
 }
 
 /// Says where amounts come from, when variables are read, and how many executions are not drop-offs yet.
@@ -217,10 +183,8 @@ fn notes(plan: &Plan, report: &Pivot) -> Vec<String> {
             Some(AmountRule::Carried) | None => None,
         });
     }
-    let counts_events = plan.counts_events()
-        || report
-            .amount_rule
-            .is_some_and(|rule| rule != AmountRule::Path);
+    let counts_events =
+        plan.counts_events() || report.amount_rule.is_some_and(|rule| rule != AmountRule::Path);
     let mut properties = card.selecting_properties();
     let filters = plan.setting.filters.iter();
     properties.extend(filters.map(|filter| filter.property.clone()));
@@ -242,9 +206,7 @@ None => Some("paths in this data source have no end, so those that have not conv
     if let Some(merged) = all.merged
         && matches!(card.metric(), Metric::DropOffs | Metric::Conversion)
     {
-        notes.push(format!(
-            "entries that a merge ended ({merged}) are left out"
-        ));
+        notes.push(format!("entries that a merge ended ({merged}) are left out"));
     }
     notes
 }

@@ -58,17 +58,11 @@ pub(in crate::dashboards) fn compared(
         card.warnings.push(UNEQUAL.to_owned());
     }
     card.warnings.extend(unmatched(&earlier.rows, &down, "row"));
-    card.warnings
-        .extend(unmatched(&earlier.columns, &across, "column"));
+    card.warnings.extend(unmatched(&earlier.columns, &across, "column"));
     for (term, before) in card.terms.iter_mut().zip(&earlier.card.terms) {
         term.previous_config.clone_from(&before.config);
     }
-    Ok(Table {
-        rows,
-        columns,
-        cells,
-        ..table
-    })
+    Ok(Table { rows, columns, cells, ..table })
 }
 
 /// The relative change. Dividing by the size of the earlier value keeps a smaller loss an increase.
@@ -114,12 +108,7 @@ fn matched(
             Key::Earlier(_) => Place::Unknown,
             _ => in_earlier(key),
         };
-        matches.push(Match {
-            current: in_current(key),
-            earlier,
-            is_partial,
-            is_unequal,
-        });
+        matches.push(Match { current: in_current(key), earlier, is_partial, is_unequal });
     }
     (axis, matches)
 }

@@ -23,10 +23,7 @@ pub(super) fn add(table: &mut Table, plan: &Plan, reported: Vec<WarningRow>) {
             && (is_about(emails::SENT) || plan.card.axes().any(is_about));
         let filter = filters.iter().find(|one| is_about(&one.property.key()));
         let lacking = |whose: &str, filter: &Selection| {
-            format!(
-                "the filter {} needs {}, but {whose}",
-                filter.title, filter.property
-            )
+            format!("the filter {} needs {}, but {whose}", filter.title, filter.property)
         };
         match (warning.kind.as_str(), filter) {
             _ if is_built_in || is_about(&emails::required()) => {}
@@ -62,18 +59,12 @@ pub(super) fn add(table: &mut Table, plan: &Plan, reported: Vec<WarningRow>) {
         .properties()
         .chain(filters.iter().map(|filter| filter.property.clone()));
     for property in tested.filter(|property| plan.is_of_purchases(&property.key())) {
-        card.notes.push(format!(
-            "{property} selects only purchases, because emails do not have it"
-        ));
+        card.notes
+            .push(format!("{property} selects only purchases, because emails do not have it"));
     }
     for excluded in &plan.setting.exclude {
-        let whole = if plan.card.stages_of.is_some() {
-            "entries"
-        } else {
-            "events"
-        };
-        card.notes
-            .push(format!("{whole} with {} are left out", excluded.describe()));
+        let whole = if plan.card.stages_of.is_some() { "entries" } else { "events" };
+        card.notes.push(format!("{whole} with {} are left out", excluded.describe()));
     }
     let mut properties = plan.card.properties();
     properties.extend(filters.iter().map(|filter| filter.property.clone()));

@@ -66,8 +66,7 @@ impl Axis {
         let known: BTreeSet<Key> = self.keys().cloned().collect();
         let has_remainder = self.has_remainder();
         let is_known = |key: &Key| known.contains(key) || (has_remainder && key.is_remainder());
-        self.0
-            .extend(entries.into_iter().filter(|(key, _)| !is_known(key)));
+        self.0.extend(entries.into_iter().filter(|(key, _)| !is_known(key)));
         self.0.sort_by(|(a, _), (b, _)| match (a, b) {
             (Key::Value(_), Key::Value(_)) => Ordering::Equal,
             _ => a.cmp(b),

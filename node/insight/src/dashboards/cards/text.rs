@@ -35,12 +35,8 @@ pub(in crate::dashboards) fn format(card: &mut CardResult, kind: Kind, unit: &Un
         }
     }
     // Columns with the same unit show the same metric, so they share a format too.
-    let group = |column: usize| {
-        (
-            columns[column].unit,
-            (kind == Kind::Attribution).then_some(column),
-        )
-    };
+    let group =
+        |column: usize| (columns[column].unit, (kind == Kind::Attribution).then_some(column));
     let mut decimals = BTreeMap::new();
     for (column, values) in columns.iter().enumerate() {
         let shared: &mut Values = decimals.entry(group(column)).or_default();

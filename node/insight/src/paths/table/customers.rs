@@ -103,11 +103,7 @@ impl<'a> Customers<'a> {
         let mut sorted = Vec::with_capacity(records.size_hint().0);
         for (hash, record) in records {
             let mut add = |rows| {
-                let member = Member {
-                    hash,
-                    names: &record.names,
-                    rows,
-                };
+                let member = Member { hash, names: &record.names, rows };
                 sorted.push((member.prefix(), member.links().next().is_some(), member));
             };
             match record.has_one_key {
@@ -147,10 +143,7 @@ impl<'a> Customers<'a> {
                 fetched = next + FETCHED_MEMBERS;
             }
             next += order.len();
-            Customer {
-                all: &self.members,
-                order,
-            }
+            Customer { all: &self.members, order }
         })
     }
 
@@ -189,10 +182,7 @@ mod tests {
 
     #[test]
     fn customers_are_in_name_order_despite_long_prefixes_shared_hashes_and_merges() {
-        let key = |name| Row::Customer {
-            identifier: "user",
-            name,
-        };
+        let key = |name| Row::Customer { identifier: "user", name };
         let mut page = sojourn_proto::v1::TablePage::default();
         for (hash, rows) in [
             (1, vec![key("a very long shared prefix 2")]),

@@ -28,10 +28,9 @@ pub(in crate::paths) fn upgrading() -> Status {
 impl Fallback {
     pub fn of(source: &Source) -> Fallback {
         match source {
-            Source::Stages(stages) => Fallback {
-                journey: stages.journey.clone(),
-                details: stages.details,
-            },
+            Source::Stages(stages) => {
+                Fallback { journey: stages.journey.clone(), details: stages.details }
+            }
             _ => Fallback::default(),
         }
     }
@@ -50,10 +49,8 @@ impl Fallback {
         Ok(v1::TracesRequest {
             journey: self.journey.clone(),
             details: self.details,
-            keys: (!variables.is_empty()).then(|| v1::SignalKeys {
-                variables,
-                ..Default::default()
-            }),
+            keys: (!variables.is_empty())
+                .then(|| v1::SignalKeys { variables, ..Default::default() }),
             ..Default::default()
         })
     }
@@ -61,21 +58,14 @@ impl Fallback {
     /// Replaces the traces on a page with rows.
     pub fn convert(&self, shard: &mut v1::ShardTraces, with_links: bool) {
         let mut records: BTreeMap<u64, Vec<u8>> = BTreeMap::new();
-        for links in std::mem::take(&mut shard.linked)
-            .iter()
-            .filter(|_| with_links)
-        {
+        for links in std::mem::take(&mut shard.linked).iter().filter(|_| with_links) {
             let key = links.key.clone().unwrap_or_default();
             let rows = record(&mut records, links.hash, &key.name, &key.value);
-            links
-                .linked
-                .iter()
-                .for_each(|hash| Row::Linked(*hash).write(rows));
+            links.linked.iter().for_each(|hash| Row::Linked(*hash).write(rows));
         }
         let signals = std::mem::take(&mut shard.signals).into_iter();
-        let changes: BTreeMap<u64, _> = signals
-            .map(|record| (record.hash, record.changes))
-            .collect();
+        let changes: BTreeMap<u64, _> =
+            signals.map(|record| (record.hash, record.changes)).collect();
         shard.types.push(self.journey.clone());
         for trace in std::mem::take(&mut shard.customers) {
             let rows = record(&mut records, trace.hash, &trace.identifier, &trace.customer);
@@ -87,10 +77,8 @@ impl Fallback {
                 }
             }
         }
-        let (hashes, rows) = records
-            .into_iter()
-            .map(|(hash, rows)| (hash, bytes::Bytes::from(rows)))
-            .unzip();
+        let (hashes, rows) =
+            records.into_iter().map(|(hash, rows)| (hash, bytes::Bytes::from(rows))).unzip();
         shard.table = Some(v1::TablePage { hashes, rows });
     }
 }
@@ -141,26 +129,14 @@ fn signal_rows(trace: &v1::CustomerTrace, rows: &mut Vec<u8>) {
     for step in steps(&trace.trace) {
         let (name, time) = (step.activity, step.time);
         moment = (time, if moment.0 == time { moment.1 + 1 } else { 1 });
-        earlier.extend(values(std::iter::from_fn(|| {
-            changes.next_if(|c| (c.time, c.rank) < moment)
-        })));
+        earlier
+            .extend(values(std::iter::from_fn(|| changes.next_if(|c| (c.time, c.rank) < moment))));
         if !earlier.is_empty() {
-            Row::Omitted {
-                time,
-                values: Values(&earlier),
-            }
-            .write(rows);
+            Row::Omitted { time, values: Values(&earlier) }.write(rows);
             earlier.clear();
         }
-        let own = values(std::iter::from_fn(|| {
-            changes.next_if(|c| (c.time, c.rank) == moment)
-        }));
-        Row::Signal {
-            name,
-            time,
-            values: Values(&own),
-        }
-        .write(rows);
+        let own = values(std::iter::from_fn(|| changes.next_if(|c| (c.time, c.rank) == moment)));
+        Row::Signal { name, time, values: Values(&own) }.write(rows);
     }
 }
 
@@ -172,11 +148,7 @@ fn execution_rows(
     rows: &mut Vec<u8>,
 ) {
     let started = steps(&trace.trace).next().map_or(0, |step| step.time);
-    let unknown = ExecutionId {
-        customer: trace.hash,
-        slot: 0,
-        run: trace.path,
-    };
+    let unknown = ExecutionId { customer: trace.hash, slot: 0, run: trace.path };
     let header = Row::Execution {
         journey: names.len() as u32,
         id: trace.execution.parse().unwrap_or(unknown),
@@ -185,30 +157,16 @@ fn execution_rows(
     };
     header.write(rows);
     let input = |time, values: Vec<u8>, rows: &mut Vec<u8>| {
-        Row::Input {
-            time,
-            values: Values(&values),
-        }
-        .write(rows)
+        Row::Input { time, values: Values(&values) }.write(rows)
     };
     input(i64::MIN, newest(trace), rows);
     // A continuation may have received signals before its first move.
-    let since = if trace.version == 0 {
-        i64::MIN
-    } else {
-        started
-    };
+    let since = if trace.version == 0 { i64::MIN } else { started };
     let during = since..=trace.ended_at.unwrap_or(i64::MAX);
-    let mut changes = changes
-        .iter()
-        .filter(|c| during.contains(&c.time))
-        .peekable();
+    let mut changes = changes.iter().filter(|c| during.contains(&c.time)).peekable();
     for step in steps(&trace.trace) {
         let (name, time) = (step.activity, step.time);
-        if names
-            .get((name as usize).wrapping_sub(1))
-            .is_some_and(|name| name.starts_with('('))
-        {
+        if names.get((name as usize).wrapping_sub(1)).is_some_and(|name| name.starts_with('(')) {
             Row::Detail { name, time }.write(rows);
             continue;
         }
@@ -216,12 +174,7 @@ fn execution_rows(
             let due = values(std::iter::from_fn(|| changes.next_if(|c| c.time <= until)));
             input(until, due, rows);
         }
-        Row::Visit {
-            name,
-            time,
-            is_caused: true,
-        }
-        .write(rows);
+        Row::Visit { name, time, is_caused: true }.write(rows);
     }
     input(i64::MAX, values(changes), rows);
 }

@@ -37,18 +37,12 @@ pub(super) struct Contents<'a> {
 impl Logs {
     /// Estimates the memory that they occupy.
     pub fn bytes(&self) -> usize {
-        self.0
-            .lock()
-            .iter()
-            .map(|built| built.snapshot.bytes())
-            .sum()
+        self.0.lock().iter().map(|built| built.snapshot.bytes()).sum()
     }
 
     /// Drops the logs that no request is using.
     pub fn drop_unused(&self) {
-        self.0
-            .lock()
-            .retain(|built| Arc::strong_count(&built.snapshot) > 1);
+        self.0.lock().retain(|built| Arc::strong_count(&built.snapshot) > 1);
     }
 
     pub fn clear(&self) {
@@ -97,10 +91,8 @@ impl Logs {
         };
         let is_same = |built: &mut Built| built.wanted.source == wanted.source;
         let old = self.0.lock().extract_if(.., is_same).next();
-        let widen = old
-            .as_ref()
-            .filter(|old| old.changed.is_empty())
-            .map(|old| old.snapshot.widener());
+        let widen =
+            old.as_ref().filter(|old| old.changed.is_empty()).map(|old| old.snapshot.widener());
         let old = old.filter(|old| {
             let is_usable =
                 old.wanted.columns.is_superset(&wanted.columns) && old.renames == renames;
@@ -111,9 +103,8 @@ impl Logs {
         let log = match old.map(|old| (old.snapshot.log.clone(), old.changed)) {
             Some((old, changed)) => {
                 let affected = records.connected(changed.into_iter().collect());
-                let present = affected
-                    .iter()
-                    .filter_map(|hash| Some((*hash, records.all.get(hash)?)));
+                let present =
+                    affected.iter().filter_map(|hash| Some((*hash, records.all.get(hash)?)));
                 let customers = Customers::new(present);
                 let add =
                     |log: &mut LogBuilder| write(log, &wanted, &renames, &customers, contents);
@@ -135,12 +126,7 @@ impl Logs {
         if all.len() >= limits::CACHED_LOGS {
             all.remove(0);
         }
-        all.push(Built {
-            wanted,
-            renames,
-            snapshot: snapshot.clone(),
-            changed: HashSet::new(),
-        });
+        all.push(Built { wanted, renames, snapshot: snapshot.clone(), changed: HashSet::new() });
         snapshot
     }
 }

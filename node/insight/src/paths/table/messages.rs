@@ -43,9 +43,7 @@ pub(super) fn rows(mut events: Vec<v1::MessageEvent>, workspace: &WorkspaceView)
             let Some(time) = time else { return };
             let mut fields = identity(email, workspace);
             fields.extend(
-                outcomes
-                    .iter()
-                    .map(|&(name, at)| (name, u8::from(at.is_some()).to_string())),
+                outcomes.iter().map(|&(name, at)| (name, u8::from(at.is_some()).to_string())),
             );
             rows.push(Row {
                 activity,

@@ -109,11 +109,8 @@ impl Records {
             self.remove(hash);
             self.row_bytes += bytes.len();
             // Rows that share a page's buffer are copied, so that an erased customer's rows don't outlive their record.
-            let mut record = Record {
-                bytes: Vec::from(bytes).into(),
-                names: names.clone(),
-                has_one_key: false,
-            };
+            let mut record =
+                Record { bytes: Vec::from(bytes).into(), names: names.clone(), has_one_key: false };
             self.index(hash, &mut record);
             self.all.insert(hash, record);
         }

@@ -37,11 +37,7 @@ fn collect<'a>(customer: Customer<'a, '_>, signals: &mut Vec<Signal<'a>>) {
 }
 
 pub(super) fn step(activity: Activity, time: i64) -> Step {
-    Step {
-        activity,
-        time,
-        start: time,
-    }
+    Step { activity, time, start: time }
 }
 
 /// Adds a case for each customer who has events.
@@ -110,10 +106,7 @@ pub(super) fn write_assigned(
     journey: &str,
     split: &str,
 ) {
-    let column = writer
-        .event_columns
-        .iter()
-        .position(|column| **column == Column::CountedGroup);
+    let column = writer.event_columns.iter().position(|column| **column == Column::CountedGroup);
     let (Some(column), Ok(assigned)) = (column, writer.log.activity(ASSIGNED)) else {
         return;
     };
@@ -128,12 +121,9 @@ pub(super) fn write_assigned(
                     current = name(journey);
                     None
                 }
-                Row::Counted {
-                    split: which,
-                    group,
-                    version,
-                    time,
-                } if current == journey && name(which) == split => {
+                Row::Counted { split: which, group, version, time }
+                    if current == journey && name(which) == split =>
+                {
                     Some((time, version, name(group)))
                 }
                 _ => None,
@@ -182,9 +172,7 @@ impl<'a> Naming<'a> {
             source,
             start: source.start().and_then(index),
             transition: source.transition().and_then(index),
-            conditions: conditions
-                .map(|(stage, column)| (stage, index(column)))
-                .collect(),
+            conditions: conditions.map(|(stage, column)| (stage, index(column))).collect(),
             only: (!keys.only.is_empty()).then(|| keys.only.to_lowercase()),
             with_transition: keys.with_transition,
         }
@@ -204,10 +192,7 @@ impl<'a> Naming<'a> {
             Cow::Borrowed(_) => writer.activity(name)?,
             Cow::Owned(marked) => writer.log.activity(&marked).ok()?,
         };
-        Some(Step {
-            start: start.unwrap_or(time),
-            ..step(activity, time)
-        })
+        Some(Step { start: start.unwrap_or(time), ..step(activity, time) })
     }
 
     /// The name of a signal's event and its start time, unless it doesn't count.
@@ -221,11 +206,7 @@ impl<'a> Naming<'a> {
             values.find_map(|(column, text)| (column == index).then_some(text))
         };
         let transition = text(self.transition).unwrap_or_default();
-        if self
-            .only
-            .as_ref()
-            .is_some_and(|only| *only != transition.to_lowercase())
-        {
+        if self.only.as_ref().is_some_and(|only| *only != transition.to_lowercase()) {
             return None;
         }
         let mut kind = Cow::Borrowed(kind);

@@ -149,10 +149,7 @@ impl Signals {
             definition.conditions().map(|(number, _, text)| {
                 let stage = &definition.stages[number as usize];
                 let types = stage.on.iter().chain(&stage.all).chain(&stage.sequence);
-                (
-                    number,
-                    Column::Condition(text.to_owned(), types.cloned().collect()),
-                )
+                (number, Column::Condition(text.to_owned(), types.cloned().collect()))
             })
         });
         each.collect()
@@ -168,10 +165,7 @@ pub(in crate::paths) struct Wanted {
 
 impl Wanted {
     pub fn needs(&self) -> Needs {
-        let mut needs = Needs {
-            columns: self.columns.clone(),
-            ..Needs::default()
-        };
+        let mut needs = Needs { columns: self.columns.clone(), ..Needs::default() };
         match &self.source {
             Source::Signals(signals) => {
                 let conditions = signals.conditions().into_iter().map(|(_, column)| column);

@@ -58,8 +58,7 @@ struct Piece<'a> {
 
 impl<'a> Piece<'a> {
     fn rows(&self) -> impl Iterator<Item = Row<'a>> + use<'a> {
-        self.rows
-            .take_while(|row| !matches!(row, Row::Execution { .. }))
+        self.rows.take_while(|row| !matches!(row, Row::Execution { .. }))
     }
 
     fn first_visit(&self) -> Option<i64> {
@@ -74,21 +73,10 @@ fn pieces(member: Member<'_>, of: usize) -> impl Iterator<Item = Piece<'_>> {
     let mut rows = member.rows();
     std::iter::from_fn(move || {
         loop {
-            if let Row::Execution {
-                journey,
-                id,
-                version,
-                time,
-            } = rows.next()?
+            if let Row::Execution { journey, id, version, time } = rows.next()?
                 && member.name(journey) == of
             {
-                return Some(Piece {
-                    member,
-                    id,
-                    version,
-                    time,
-                    rows,
-                });
+                return Some(Piece { member, id, version, time, rows });
             }
         }
     })
@@ -125,10 +113,7 @@ pub(super) fn write(
     let mut executions: Vec<Piece<'_>> = Vec::new();
     for customer in customers.iter() {
         executions.clear();
-        for piece in customer
-            .members()
-            .flat_map(|member| pieces(member, journey))
-        {
+        for piece in customer.members().flat_map(|member| pieces(member, journey)) {
             match adopted.get(&piece.id).map(Vec::as_slice) {
                 None => executions.push(piece),
                 // It belongs to the customer who has its last piece, even after an unlink. Its start may have expired.
@@ -145,9 +130,8 @@ pub(super) fn write(
         }
         for (path, first) in (1..).zip(&executions) {
             if [0, first.version].contains(&source.version) {
-                let pieces = adopted
-                    .get(&first.id)
-                    .map_or(std::slice::from_ref(first), Vec::as_slice);
+                let pieces =
+                    adopted.get(&first.id).map_or(std::slice::from_ref(first), Vec::as_slice);
                 visits(writer, pieces, source.details);
                 writer.finish_case(customer.home(), path, first.version);
             }
@@ -158,9 +142,7 @@ pub(super) fn write(
 /// The ending that a `Variable` row states, if any.
 pub(super) fn ending(mut values: Values<'_>) -> Ending {
     let value = values.next();
-    let found = ENDINGS
-        .iter()
-        .find(|(text, _)| value == Some((ENDING, *text)));
+    let found = ENDINGS.iter().find(|(text, _)| value == Some((ENDING, *text)));
     found.map_or(Ending::Unknown, |(_, ending)| *ending)
 }
 
@@ -175,40 +157,28 @@ fn visits(writer: &mut Writer<'_>, pieces: &[Piece<'_>], with_details: bool) {
     for piece in pieces {
         let step = |writer: &mut Writer<'_>, name, time| {
             let activity = writer.activity(piece.member.name(name))?;
-            Some(Step {
-                activity,
-                time,
-                start: time,
-            })
+            Some(Step { activity, time, start: time })
         };
         for row in piece.rows() {
             match row {
                 Row::Input { time, values } => writer.start_signal(time, values),
                 Row::Waiting { time, values } => waiting.push_back((time, values)),
                 Row::Taken { is_refused } => {
-                    let (time, values) = waiting
-                        .pop_front()
-                        .filter(|_| !is_refused)
-                        .unwrap_or_default();
+                    let (time, values) =
+                        waiting.pop_front().filter(|_| !is_refused).unwrap_or_default();
                     writer.start_signal(time, values);
                 }
                 Row::Variable(values) => {
                     writer.set(values);
                     writer.ending = writer.ending.max(ending(values));
                 }
-                Row::Repeated(column) => writer
-                    .column(column as usize)
-                    .into_iter()
-                    .for_each(|c| writer.rows.repeat(c)),
-                Row::Cleared(column) => writer
-                    .column(column as usize)
-                    .into_iter()
-                    .for_each(|c| writer.rows.clear(c)),
-                Row::Visit {
-                    name,
-                    time,
-                    is_caused,
-                } => {
+                Row::Repeated(column) => {
+                    writer.column(column as usize).into_iter().for_each(|c| writer.rows.repeat(c))
+                }
+                Row::Cleared(column) => {
+                    writer.column(column as usize).into_iter().for_each(|c| writer.rows.clear(c))
+                }
+                Row::Visit { name, time, is_caused } => {
                     // Stages keep the order in which they were entered, even if a late signal caused a move.
                     latest = latest.max(time);
                     let Some(step) = step(writer, name, latest) else {
@@ -237,7 +207,5 @@ fn visits(writer: &mut Writer<'_>, pieces: &[Piece<'_>], with_details: bool) {
         }
     }
     writer.rows.end_signal();
-    details
-        .into_iter()
-        .for_each(|detail| writer.rows.add_aside(detail));
+    details.into_iter().for_each(|detail| writer.rows.add_aside(detail));
 }

@@ -22,11 +22,8 @@ pub(in crate::paths) fn traces(
         .map(Definition::read)
         .transpose()
         .map_err(|why| errors::invalid_field("definition_text", why))?;
-    let source = Signals {
-        keys: request.keys.clone(),
-        marks: marks.map(Arc::new),
-        messages: false,
-    };
+    let source =
+        Signals { keys: request.keys.clone(), marks: marks.map(Arc::new), messages: false };
     let variables = request.keys.iter().flat_map(|keys| &keys.variables);
     let variables = Vec::from_iter(variables.map(|text| Column::of_expression(text)));
     let wanted = Wanted {
@@ -36,10 +33,7 @@ pub(in crate::paths) fn traces(
     let mut needs = wanted.needs();
     needs.stages = !request.journey.is_empty();
     let mut shard = read(&needs.to_wire())?;
-    let (page, names) = (
-        shard.table.take().unwrap_or_default(),
-        std::mem::take(&mut shard.types),
-    );
+    let (page, names) = (shard.table.take().unwrap_or_default(), std::mem::take(&mut shard.types));
     let mut converter = Converter {
         request,
         names: &names,
@@ -70,9 +64,7 @@ struct Converter<'a> {
 
 impl<'a> Converter<'a> {
     fn name(&self, number: u32) -> &'a str {
-        self.names
-            .get((number as usize).wrapping_sub(1))
-            .map_or("", String::as_str)
+        self.names.get((number as usize).wrapping_sub(1)).map_or("", String::as_str)
     }
 
     fn number(&mut self, name: &str) -> u32 {
@@ -113,28 +105,19 @@ impl<'a> Converter<'a> {
                         (steps.len() - steps.partition_point(|step| step.time < time)) as u32;
                     for (variable, wanted) in (0..).zip(&self.variables) {
                         let found = values.filter(|(column, _)| Some(*column) == *wanted);
-                        signals
-                            .changes
-                            .extend(found.map(|(_, text)| v1::VariableChange {
-                                variable,
-                                time,
-                                rank,
-                                value: text.to_owned(),
-                            }));
+                        signals.changes.extend(found.map(|(_, text)| v1::VariableChange {
+                            variable,
+                            time,
+                            rank,
+                            value: text.to_owned(),
+                        }));
                     }
                 }
-                Row::Execution {
-                    journey,
-                    id,
-                    version,
-                    ..
-                } if self.name(journey) == request.journey => {
+                Row::Execution { journey, id, version, .. }
+                    if self.name(journey) == request.journey =>
+                {
                     path += 1;
-                    let mut trace = v1::CustomerTrace {
-                        path,
-                        version,
-                        ..blank.clone()
-                    };
+                    let mut trace = v1::CustomerTrace { path, version, ..blank.clone() };
                     if request.paging.as_ref().is_some_and(|paging| paging.links) {
                         trace.execution = id.to_string();
                     }
@@ -146,13 +129,8 @@ impl<'a> Converter<'a> {
             }
         }
         if !linked.is_empty() {
-            let key = Some(v1::Identifier {
-                name: blank.identifier,
-                value: blank.customer,
-            });
-            self.shard
-                .linked
-                .push(v1::LinkedRecords { key, hash, linked });
+            let key = Some(v1::Identifier { name: blank.identifier, value: blank.customer });
+            self.shard.linked.push(v1::LinkedRecords { key, hash, linked });
         }
         signals.trace = packed(steps, self.with_start).into();
         match request.journey.is_empty() {
@@ -168,18 +146,14 @@ impl<'a> Converter<'a> {
             match row {
                 Row::Visit { name, time, .. } => {
                     moved_at = Some(time);
-                    visits.push(step(
-                        name,
-                        visits.last().map_or(time, |last| last.time.max(time)),
-                    ));
+                    visits.push(step(name, visits.last().map_or(time, |last| last.time.max(time))));
                 }
                 Row::Detail { name, time } if self.request.details => {
                     details.push(step(name, time))
                 }
-                Row::Continued(name) => visits
-                    .last_mut()
-                    .into_iter()
-                    .for_each(|current| current.activity = name),
+                Row::Continued(name) => {
+                    visits.last_mut().into_iter().for_each(|current| current.activity = name)
+                }
                 Row::Variable(values) if ending(values) > Ending::InProgress => {
                     trace.ended_at = moved_at
                 }

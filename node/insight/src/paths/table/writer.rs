@@ -101,10 +101,7 @@ impl<'a> Writer<'a> {
     /// Returns the log's column for one of the table's.
     pub fn column(&self, column: usize) -> Option<usize> {
         match column {
-            SHARED => self
-                .event_columns
-                .iter()
-                .position(|column| **column == Column::Shared),
+            SHARED => self.event_columns.iter().position(|column| **column == Column::Shared),
             _ => *self.columns.get(column)?,
         }
     }

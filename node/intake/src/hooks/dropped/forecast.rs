@@ -47,15 +47,12 @@ async fn entries(
     let Ok(mut signal) = signal_from(sent.clone()).map(|checked| checked.signal) else {
         return Ok(Vec::new());
     };
-    let cleaned = view
-        .identity(space)
-        .map(|settings| settings.clean(&mut signal));
+    let cleaned = view.identity(space).map(|settings| settings.clean(&mut signal));
     let reached = reached_by(&intake.api, call, space, "identifiers", &sent.identifiers).await?;
     // Among customers who would be merged, one with runs decides whether a journey can start again.
-    let (Some(customer), None | Some(Ok(_))) = (
-        reached.iter().min_by_key(|one| one.runs.is_empty()),
-        cleaned,
-    ) else {
+    let (Some(customer), None | Some(Ok(_))) =
+        (reached.iter().min_by_key(|one| one.runs.is_empty()), cleaned)
+    else {
         return Ok(Vec::new());
     };
     let (catalog, key) = (view.workspace_or_empty(space), &customer.key);

@@ -93,9 +93,7 @@ pub(in crate::hooks) async fn replay(
             None => change.remove.push(entry.number),
             Some(reason) => {
                 left.reason = reason;
-                change
-                    .replace
-                    .extend(Some(left).filter(|left| *left != entry));
+                change.replace.extend(Some(left).filter(|left| *left != entry));
             }
         }
     }
@@ -147,10 +145,7 @@ fn route(intake: &Intake, event: &KeptEvent) -> Vec<RecordLink> {
 /// An event's signal for each customer of its record.
 fn addressed(event: &KeptEvent, links: Vec<RecordLink>) -> impl Iterator<Item = v1::Signal> {
     links.into_iter().filter_map(|link| {
-        Some(v1::Signal {
-            identifiers: vec![link.customer?],
-            ..event.signal.clone()?
-        })
+        Some(v1::Signal { identifiers: vec![link.customer?], ..event.signal.clone()? })
     })
 }
 

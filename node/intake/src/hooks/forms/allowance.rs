@@ -44,12 +44,7 @@ impl Limit {
         let address = normalize(address).unwrap_or_default();
         let (local, domain) = address.split_once('@').unwrap_or_default();
         let mailbox = local.split('+').next().unwrap_or_default().replace('.', "");
-        Limit::new(
-            hook,
-            &format!("{mailbox}@{domain}"),
-            (form.per_address, PER_ADDRESS),
-            24 * HOUR,
-        )
+        Limit::new(hook, &format!("{mailbox}@{domain}"), (form.per_address, PER_ADDRESS), 24 * HOUR)
     }
 
     /// An IPv6 client can choose any address in its /64.

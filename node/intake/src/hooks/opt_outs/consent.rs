@@ -47,19 +47,13 @@ impl Recorder<'_> {
         is_own: bool,
     ) -> bool {
         let (state, space) = (self.api.catalog.state(), &self.hook.workspace);
-        let (Ok(key), Ok(address)) = (
-            Identifier::new(&key.name, &key.value),
-            state.listed_form(space, &consent.address),
-        ) else {
+        let (Ok(key), Ok(address)) =
+            (Identifier::new(&key.name, &key.value), state.listed_form(space, &consent.address))
+        else {
             return false;
         };
-        let erased = state
-            .erasures
-            .addresses_of(&RecordId::of(space, &key).to_string());
-        let who = Subscriber {
-            identifiers: vec![key],
-            ..Subscriber::default()
-        };
+        let erased = state.erasures.addresses_of(&RecordId::of(space, &key).to_string());
+        let who = Subscriber { identifiers: vec![key], ..Subscriber::default() };
         let kept = state.inheritance(space, &who).opt_outs;
         kept.iter().any(|entry| entry.at < consent.time)
             && (is_own || erased.contains(&hashed_address(space, &address)))
@@ -87,13 +81,8 @@ impl Recorder<'_> {
         let removed = suppressions::remove(self.api, &CallContext::internal(), &removal).await?;
         for key in keys.iter().filter(|_| consent.covers_customer) {
             let record = self.get(key).await?;
-            let own = record
-                .as_ref()
-                .map(|record| addresses(record, &OptOut::default()));
-            let is_own = own
-                .iter()
-                .flatten()
-                .any(|a| a.eq_ignore_ascii_case(&consent.address));
+            let own = record.as_ref().map(|record| addresses(record, &OptOut::default()));
+            let is_own = own.iter().flatten().any(|a| a.eq_ignore_ascii_case(&consent.address));
             let is_needed = match record.and_then(|record| true_since(&record, UNSUBSCRIBED)) {
                 Some(at) => is_own && at < time,
                 None => {
@@ -102,8 +91,7 @@ impl Recorder<'_> {
             };
             if is_needed {
                 let (key, none) = (std::slice::from_ref(key), json!({}));
-                self.signal(key, SUBSCRIBED_SIGNAL, Some(time), &none, &none)
-                    .await?;
+                self.signal(key, SUBSCRIBED_SIGNAL, Some(time), &none, &none).await?;
             }
         }
         Ok(())

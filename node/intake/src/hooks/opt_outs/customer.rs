@@ -85,8 +85,7 @@ impl Recorder<'_> {
             _ => (UNSUBSCRIBED_SIGNAL, UNSUBSCRIBED, json!({})),
         };
         let attributes = json!({ flag: true });
-        self.signal(identifiers, kind, opt_out.time, &data, &attributes)
-            .await
+        self.signal(identifiers, kind, opt_out.time, &data, &attributes).await
     }
 
     /// Sends a signal that counts once for its type and time.
@@ -114,11 +113,7 @@ impl Recorder<'_> {
         let Ok((customer, input)) = Input::signal(&self.hook.workspace, signal) else {
             return Ok(());
         };
-        let status = match self
-            .api
-            .send(customer, input, &CallContext::internal())
-            .await
-        {
+        let status = match self.api.send(customer, input, &CallContext::internal()).await {
             Reply::Receipt(_) => return Ok(()),
             other => errors::status_of(other),
         };

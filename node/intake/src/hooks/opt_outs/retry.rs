@@ -66,10 +66,7 @@ impl Drop for Unrecorded<'_> {
             let key = searched::key(self.hook, one);
             waiting.keys.insert((key, one.time))
         });
-        let sizes = self
-            .opt_outs
-            .iter()
-            .map(|one| size_of_val(one) + one.1.bytes());
+        let sizes = self.opt_outs.iter().map(|one| size_of_val(one) + one.1.bytes());
         waiting.bytes += sizes.sum::<usize>();
         let queue = waiting.by_hook.entry((workspace, hook)).or_default();
         // Events of different requests must not share a position.
@@ -86,17 +83,9 @@ pub async fn retry_backlog(service: HooksService) {
         service.searched.expire();
         let waiting = std::mem::take(&mut *backlog.0.lock());
         for ((workspace, name), opt_outs) in waiting.by_hook {
-            let hook = &CatalogHook {
-                workspace,
-                name,
-                ..CatalogHook::default()
-            };
+            let hook = &CatalogHook { workspace, name, ..CatalogHook::default() };
             let mut recorder = Recorder::new(&service, hook);
-            let unrecorded = Unrecorded {
-                backlog,
-                hook,
-                opt_outs,
-            };
+            let unrecorded = Unrecorded { backlog, hook, opt_outs };
             unrecorded.retry(&mut recorder).await;
             if let Some(status) = recorder.failure {
                 tracing::warn!(

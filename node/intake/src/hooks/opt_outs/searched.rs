@@ -90,14 +90,7 @@ impl Searched {
         let (key, mut all) = (key(hook, opt_out), self.0.lock());
         if all.get(&key).is_none() {
             let time = opt_out.time;
-            all.put(
-                key,
-                Entry {
-                    time,
-                    found: None,
-                    is_reported: false,
-                },
-            );
+            all.put(key, Entry { time, found: None, is_reported: false });
         }
     }
 
@@ -114,10 +107,7 @@ impl Searched {
 
     pub(in crate::hooks) fn is_reported(&self, hook: &CatalogHook, opt_out: &OptOut) -> bool {
         let key = key(hook, opt_out);
-        self.0
-            .lock()
-            .get(&key)
-            .is_some_and(|entry| entry.is_reported)
+        self.0.lock().get(&key).is_some_and(|entry| entry.is_reported)
     }
 
     pub(in crate::hooks) fn set_reported(&self, hook: &CatalogHook, opt_out: &OptOut) {
@@ -174,10 +164,7 @@ mod tests {
     #[test]
     fn a_late_result_outlives_neither_an_erasure_nor_an_acknowledgement() {
         let (searched, hook) = (Searched::default(), &CatalogHook::default());
-        let at = |time| OptOut {
-            time: Some(time),
-            ..OptOut::default()
-        };
+        let at = |time| OptOut { time: Some(time), ..OptOut::default() };
         let (first, retry, found) = (&at(1), &at(2), vec![Identifier::default()]);
         let finish = |erasures| searched.finish(key(hook, first), erasures, found.clone());
         searched.insert(hook, first);

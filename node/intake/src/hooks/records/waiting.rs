@@ -27,9 +27,7 @@ pub(in crate::hooks) async fn deliver_waiting(api: HooksService) {
     loop {
         owner.turn().await;
         let (due, has_expired) = find_due(&api);
-        let each = due
-            .into_iter()
-            .map(|(intake, events)| deliver(intake, events));
+        let each = due.into_iter().map(|(intake, events)| deliver(intake, events));
         let has_failed = join_all(each).await.contains(&false);
         if has_expired {
             commit(&api, HookDataChange::default()).await;
@@ -56,11 +54,7 @@ fn find_due(api: &HooksService) -> (Vec<(Intake, Vec<Routed>)>, bool) {
             (event, links)
         });
         let events: Vec<Routed> = ready.collect();
-        if let Some(hook) = state
-            .hooks
-            .get(workspace, name)
-            .filter(|_| !events.is_empty())
-        {
+        if let Some(hook) = state.hooks.get(workspace, name).filter(|_| !events.is_empty()) {
             let intake = Intake::new(api.clone(), hook.clone(), v1::Hook::default());
             due.push((intake, events));
         }

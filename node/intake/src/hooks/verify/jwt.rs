@@ -67,9 +67,7 @@ pub(super) async fn verify(
     lifetime.map_err(|why| invalid(&why))?;
     for (name, expected) in claims {
         let found = token.claims.get(name).unwrap_or(&Value::Null);
-        let values = found
-            .as_array()
-            .map_or(std::slice::from_ref(found), Vec::as_slice);
+        let values = found.as_array().map_or(std::slice::from_ref(found), Vec::as_slice);
         let is_expected = |value: &Value| match value {
             Value::String(text) => text == expected,
             Value::Null => false,

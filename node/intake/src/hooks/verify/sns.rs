@@ -56,9 +56,7 @@ impl Envelope {
             ("Type", Some(self.r#type.into())),
         ];
         let lines = fields.into_iter();
-        lines
-            .filter_map(|(name, value)| Some(format!("{name}\n{}\n", value?)))
-            .collect()
+        lines.filter_map(|(name, value)| Some(format!("{name}\n{}\n", value?))).collect()
     }
 }
 
@@ -107,9 +105,7 @@ pub(super) async fn verify(
         _ => return Err(Refusal::unauthorized("SignatureVersion must be 1 or 2")),
     };
     let certificates = &fetcher.api.deliveries.key_sets.certificates;
-    let keys = certificates
-        .keys(fetcher, url, certificate_key, |_| true)
-        .await;
+    let keys = certificates.keys(fetcher, url, certificate_key, |_| true).await;
     let given = base64(&envelope.signature).unwrap_or_default();
     let signed = envelope.signed_text();
     let is_signed = keys.map_err(Refusal::unavailable)?.iter().any(|key| {
@@ -117,21 +113,14 @@ pub(super) async fn verify(
         key.verify(signed.as_bytes(), &given).is_ok()
     });
     if !is_signed {
-        return Err(Refusal::unauthorized(
-            "the signature does not match the certificate",
-        ));
+        return Err(Refusal::unauthorized("the signature does not match the certificate"));
     }
     match envelope.r#type {
         MessageType::Notification => Ok(Verified::Events),
         // Its token would restore the subscription that someone has just deleted.
         MessageType::UnsubscribeConfirmation => Ok(Verified::Handshake),
         MessageType::SubscriptionConfirmation => {
-            confirm(
-                fetcher,
-                topic,
-                envelope.token.as_deref().unwrap_or_default(),
-            )
-            .await?;
+            confirm(fetcher, topic, envelope.token.as_deref().unwrap_or_default()).await?;
             Ok(Verified::Handshake)
         }
     }
@@ -145,10 +134,7 @@ async fn confirm(fetcher: Fetcher<'_>, topic: &Topic, token: &str) -> Result<(),
         .finish();
     let url = format!("{}/?{query}", topic.service);
     fetch::get(fetcher, &url).await.map(drop).map_err(|why| {
-        Refusal::unavailable(format!(
-            "cannot confirm the subscription at {}: {why}",
-            topic.service
-        ))
+        Refusal::unavailable(format!("cannot confirm the subscription at {}: {why}", topic.service))
     })
 }
 

@@ -90,28 +90,12 @@ pub async fn prepare(
     let is_same_auth = definition.auth.as_ref() == before.and_then(|d| d.auth.as_ref());
     let (env, file) = (&endpoint.secret_env, &mut endpoint.secret_file);
     let kept = is_same_host && *env == stored.secret_env && *file == stored.secret_file;
-    secrets::authorize(
-        api,
-        call,
-        Some(space),
-        "endpoint.secret_file",
-        env,
-        file,
-        kept,
-    )?;
+    secrets::authorize(api, call, Some(space), "endpoint.secret_file", env, file, kept)?;
     let (reader, mut warnings) = (api.catalog.secrets(space), Vec::new());
     for one in &mut endpoint.credentials {
         let kept = is_same_host && is_same_auth && stored.credentials.contains(one);
         let field = format!("endpoint.credentials.{}", one.name);
-        secrets::authorize(
-            api,
-            call,
-            Some(space),
-            &field,
-            &one.env,
-            &mut one.file,
-            kept,
-        )?;
+        secrets::authorize(api, call, Some(space), &field, &one.env, &mut one.file, kept)?;
         let problem = reader.credential(one).err();
         warnings.extend(
             problem.map(|why| format!("{why}; requests will fail until every node can read it")),
@@ -152,8 +136,7 @@ pub fn destinations(
         urls.push((TOKEN_URL, &oauth.token_url));
     }
     let urls = urls.into_iter();
-    urls.filter_map(|(field, url)| Some((field, url.parse().ok()?)))
-        .collect()
+    urls.filter_map(|(field, url)| Some((field, url.parse().ok()?))).collect()
 }
 
 /// The given credentials, with the stored ones that are still needed.
@@ -173,10 +156,7 @@ fn merge(
             let name: String = name.chars().take(64).collect();
             return invalid(match needed.as_slice() {
                 [] => format!("`{name}` is not used, because the definition has no `auth`"),
-                _ => format!(
-                    "`{name}` is not used; this endpoint needs {}",
-                    needed.join(" and ")
-                ),
+                _ => format!("`{name}` is not used; this endpoint needs {}", needed.join(" and ")),
             });
         }
         if !names.insert(name.to_owned()) || (!one.env.is_empty() && !one.file.is_empty()) {
@@ -211,10 +191,7 @@ fn broken_journeys(
         let Some(compiled) = journey.live().and_then(|live| live.compiled.as_ref().ok()) else {
             continue;
         };
-        for action in compiled
-            .actions()
-            .filter(|action| action.kind.has_endpoint())
-        {
+        for action in compiled.actions().filter(|action| action.kind.has_endpoint()) {
             if action.to.as_ref().is_some_and(|to| to.source == endpoint) {
                 let found = definition.check(action).into_iter();
                 problems.extend(

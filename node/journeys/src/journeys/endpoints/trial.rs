@@ -69,14 +69,8 @@ impl EndpointsService {
         request: &v1::TryEndpointRequest,
     ) -> Result<Trial<'a>, Status> {
         let inputs = inputs(&request.inputs).map_err(|why| invalid_field("inputs", why))?;
-        Trial::new(
-            &self.api.actions,
-            space,
-            endpoint,
-            &request.operation,
-            inputs,
-        )
-        .map_err(|why| invalid_field("operation", why))
+        Trial::new(&self.api.actions, space, endpoint, &request.operation, inputs)
+            .map_err(|why| invalid_field("operation", why))
     }
 
     /// Why nothing may be sent to an endpoint, whatever the call.
@@ -92,8 +86,7 @@ impl EndpointsService {
         let plain = Definition::default();
         let definition = view.workspace(space)?.definitions.get(name);
         let urls = destinations(endpoint, definition.map_or(&plain, |known| &**known));
-        urls.iter()
-            .find_map(|(_, url)| self.api.endpoints.check_destination(space, url).err())
+        urls.iter().find_map(|(_, url)| self.api.endpoints.check_destination(space, url).err())
     }
 
     pub(crate) async fn preview(
@@ -132,9 +125,7 @@ impl EndpointsService {
         let listing = listing
             .map_err(|why| not_sent(format_args!("the suppression list cannot be read: {why}")))?;
         if let Some(v1::Suppression { address, .. }) = listing.entries.first() {
-            return Err(not_sent(format_args!(
-                "{address} is on the suppression list"
-            )));
+            return Err(not_sent(format_args!("{address} is on the suppression list")));
         }
         self.api.require_sending(space, "the request")?;
         if call.left() <= MARGIN {

@@ -179,11 +179,7 @@ impl Forwarder {
                     self.answered(ack.number, reply);
                 }
             }
-            Event::Broken {
-                why,
-                unknown,
-                unsent,
-            } => {
+            Event::Broken { why, unknown, unsent } => {
                 tracing::debug!(why, unknown = unknown.len(), unsent = unsent.len());
                 for number in unknown {
                     if let Some(item) = self.item(number) {
@@ -395,17 +391,9 @@ impl Forwarder {
             }
             let responder = Responder::stream(item.number, self.replies.clone());
             let (who, input) = (CustomerKey::clone(customer), item.input.clone());
-            let handed = submit_here(
-                &self.queue.shards,
-                &self.queue.disk_full,
-                who,
-                input,
-                responder,
-            );
-            let Err(Undelivered {
-                responder, reply, ..
-            }) = handed
-            else {
+            let handed =
+                submit_here(&self.queue.shards, &self.queue.disk_full, who, input, responder);
+            let Err(Undelivered { responder, reply, .. }) = handed else {
                 item.under_way = true;
                 queue.under_way += 1;
                 at += 1;
@@ -454,10 +442,7 @@ fn answer_of(error: v1::ItemError) -> Reply {
         _ => return Reply::Error(error),
     };
     let millis = u64::try_from(error.retry_after_ms).unwrap_or(0);
-    Reply::Overloaded {
-        cause,
-        retry_after: Duration::from_millis(millis).max(RETRY_AFTER),
-    }
+    Reply::Overloaded { cause, retry_after: Duration::from_millis(millis).max(RETRY_AFTER) }
 }
 
 /// Encodes a signal for another node.
@@ -499,26 +484,14 @@ fn stream_to<'a>(
             return None;
         }
     };
-    if streams
-        .get(&node)
-        .is_none_or(|stream| stream.address != connection.address)
-    {
+    if streams.get(&node).is_none_or(|stream| stream.address != connection.address) {
         let (signals, waiting) = mpsc::unbounded_channel();
         let address = connection.address.clone();
         let given_up = CancellationToken::new();
-        let stream = stream::run(
-            topology.me,
-            connection,
-            waiting,
-            queue.events.clone(),
-            given_up.clone(),
-        );
+        let stream =
+            stream::run(topology.me, connection, waiting, queue.events.clone(), given_up.clone());
         tokio::spawn(stream);
-        let stream = NodeStream {
-            address,
-            signals,
-            _carries: given_up.drop_guard(),
-        };
+        let stream = NodeStream { address, signals, _carries: given_up.drop_guard() };
         streams.insert(node, stream);
     }
     streams.get(&node).map(|stream| &stream.signals)

@@ -51,10 +51,7 @@ struct Invalid {
 
 impl Invalid {
     fn new(problem: impl Into<String>) -> Invalid {
-        Invalid {
-            path: String::new(),
-            problem: problem.into(),
-        }
+        Invalid { path: String::new(), problem: problem.into() }
     }
 
     fn within(mut self, parent: std::fmt::Arguments<'_>) -> Invalid {
@@ -116,9 +113,7 @@ impl Reader {
             let problem = format!("cannot be combined with {}", rival.name());
             return Err(Invalid::new(problem));
         }
-        message
-            .try_set_field(&field, value)
-            .map_err(|error| Invalid::new(error.to_string()))
+        message.try_set_field(&field, value).map_err(|error| Invalid::new(error.to_string()))
     }
 
     fn field(

@@ -30,9 +30,8 @@ impl Serialize for Message<'_> {
         use prost_reflect::ReflectMessage as _;
         let (message, schema) = (self.0, self.0.descriptor());
         // Zeros and empty lists are written, so that a reader never has to know the defaults.
-        let mut fields = schema
-            .fields()
-            .filter(|field| !field.supports_presence() || message.has_field(field));
+        let mut fields =
+            schema.fields().filter(|field| !field.supports_presence() || message.has_field(field));
         let is_wrapper = matches!(
             schema.full_name(),
             schema::DYNAMIC_VALUE | "sojourn.v1.ListValue" | "sojourn.v1.MapValue"

@@ -73,12 +73,7 @@ fn describe(rules: &[(&'static str, Rule)]) -> BTreeMap<String, Operation> {
             return None;
         }
         let path = format!("/api/v1/{}/{}", kebab(service.name()), kebab(name));
-        let operation = Operation {
-            path: path.clone(),
-            grpc_path,
-            rule,
-            method,
-        };
+        let operation = Operation { path: path.clone(), grpc_path, rule, method };
         Some((path, operation))
     });
     unary.collect()
@@ -128,9 +123,7 @@ mod tests {
     #[test]
     fn bytes_fields_that_are_documented_as_json_appear_as_json() {
         let pool = DescriptorPool::decode(sojourn_proto::DESCRIPTORS).unwrap();
-        let public = pool
-            .all_messages()
-            .filter(|message| message.package_name() == "sojourn.v1");
+        let public = pool.all_messages().filter(|message| message.package_name() == "sojourn.v1");
         let fields = public.flat_map(|message| message.fields().collect::<Vec<_>>());
         let mut listed = 0;
         for field in fields.filter(|field| field.kind() == Kind::Bytes) {

@@ -9,47 +9,17 @@ fn only_programs_and_own_pages_may_post() {
         // host, origin, sec-fetch-site, admitted
         ("127.0.0.1:7411", none, none, true),
         ("anything.example", none, none, true),
-        (
-            "127.0.0.1:7411",
-            Some("http://127.0.0.1:7411"),
-            Some("same-origin"),
-            true,
-        ),
-        (
-            "localhost:7411",
-            Some("http://localhost:7411"),
-            Some("same-origin"),
-            true,
-        ),
+        ("127.0.0.1:7411", Some("http://127.0.0.1:7411"), Some("same-origin"), true),
+        ("localhost:7411", Some("http://localhost:7411"), Some("same-origin"), true),
         ("[::1]:7411", Some("http://[::1]:7411"), none, true),
-        (
-            "crm.example:7411",
-            Some("https://crm.example:7411"),
-            Some("same-origin"),
-            true,
-        ),
+        ("crm.example:7411", Some("https://crm.example:7411"), Some("same-origin"), true),
         ("localhost:7411", none, Some("same-origin"), true),
         // Another site, another local port, and a rebound DNS name.
-        (
-            "127.0.0.1:7411",
-            Some("https://evil.example"),
-            Some("cross-site"),
-            false,
-        ),
+        ("127.0.0.1:7411", Some("https://evil.example"), Some("cross-site"), false),
         ("127.0.0.1:7411", Some("https://evil.example"), none, false),
-        (
-            "127.0.0.1:7411",
-            Some("http://127.0.0.1:3000"),
-            Some("same-site"),
-            false,
-        ),
+        ("127.0.0.1:7411", Some("http://127.0.0.1:3000"), Some("same-site"), false),
         ("127.0.0.1:7411", Some("http://127.0.0.1:3000"), none, false),
-        (
-            "evil.example:7411",
-            Some("http://evil.example:7411"),
-            Some("same-origin"),
-            false,
-        ),
+        ("evil.example:7411", Some("http://evil.example:7411"), Some("same-origin"), false),
         ("evil.example:7411", none, Some("same-origin"), false),
         // An opaque origin, such as a file or a sandboxed frame.
         ("127.0.0.1:7411", Some("null"), Some("cross-site"), false),

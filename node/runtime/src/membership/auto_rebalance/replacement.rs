@@ -23,10 +23,7 @@ fn holds_replicas(cluster: &ClusterState, node: NodeId) -> bool {
 /// Nodes can swap addresses when they restart, so one that has replicas counts only if it alone shares the name of `old`.
 fn successor<'a>(cluster: &'a ClusterState, old: &CatalogNode) -> Option<&'a CatalogNode> {
     // By default, all nodes on one machine have the same name.
-    let namesakes = cluster
-        .present()
-        .filter(|n| n.id != old.id && n.name == old.name)
-        .count();
+    let namesakes = cluster.present().filter(|n| n.id != old.id && n.name == old.name).count();
     cluster.present().find(|new| {
         let took_name = new.name == old.name && namesakes == 1;
         shares_address(old, new) && (took_name || !holds_replicas(cluster, new.id))
@@ -89,10 +86,7 @@ pub(super) fn to_remove(
         if is_used && !has_room {
             None
         } else if let Some(new) = successor(cluster, node).filter(serves) {
-            Some(format!(
-                "{} has taken the place of {label}",
-                names.node(new.id)
-            ))
+            Some(format!("{} has taken the place of {label}", names.node(new.id)))
         } else if state_of(node) == NodeState::Joining {
             is_overdue.then(|| format!("{label} did not finish joining"))
         } else {
@@ -100,7 +94,5 @@ pub(super) fn to_remove(
         }
     };
     let nodes = cluster.present();
-    nodes
-        .filter_map(|node| Some((node.id, reason(node)?)))
-        .collect()
+    nodes.filter_map(|node| Some((node.id, reason(node)?))).collect()
 }

@@ -11,15 +11,10 @@ fn a_node_whose_replacement_was_cancelled_is_left_alone_until_it_is_reached_agai
     let change = |id: &str| stored::ClusterChange {
         id: id.to_owned(),
         state: v1::ChangeState::Cancelled as u32,
-        wishes: vec![v1::Wish {
-            wish: Some(v1::wish::Wish::Remove(3)),
-        }],
+        wishes: vec![v1::Wish { wish: Some(v1::wish::Wish::Remove(3)) }],
         ..Default::default()
     };
-    let mut cluster = ClusterState {
-        change: Some(change("a")),
-        ..Default::default()
-    };
+    let mut cluster = ClusterState { change: Some(change("a")), ..Default::default() };
     let (away, none) = (BTreeSet::from([3]), BTreeSet::new());
     let mut spared = Spared::default();
     for (away, expected) in [(&away, true), (&away, true), (&none, false), (&away, false)] {
@@ -44,10 +39,7 @@ fn cluster_of(nodes: u64) -> ClusterState {
     let shards = [vec![1, 2, 3], vec![3, 4, 5]].map(|voters| stored::ShardVoters { voters });
     ClusterState {
         nodes: (1..=nodes).map(|id| (id, node(id))).collect(),
-        layout: Some(stored::Layout {
-            version: 1,
-            shards: shards.into(),
-        }),
+        layout: Some(stored::Layout { version: 1, shards: shards.into() }),
         ..Default::default()
     }
 }
@@ -65,10 +57,7 @@ fn returning_nodes_get_as_long_as_the_outage_lasted_up_to_the_usual_delay() {
         (2_005, vec![5], true),
         (2_010, vec![5], false),
     ] {
-        let (away, now) = (
-            BTreeSet::from_iter(away),
-            start + Duration::from_secs(second),
-        );
+        let (away, now) = (BTreeSet::from_iter(away), start + Duration::from_secs(second));
         assert_eq!(
             grace.applies(&cluster, &away, Duration::from_secs(300), now),
             waits,

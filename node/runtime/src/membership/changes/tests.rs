@@ -23,9 +23,7 @@ fn cluster(states: &[v1::NodeState], shards: &[&[NodeId]]) -> ClusterState {
             version: 1,
             shards: shards
                 .iter()
-                .map(|voters| stored::ShardVoters {
-                    voters: voters.to_vec(),
-                })
+                .map(|voters| stored::ShardVoters { voters: voters.to_vec() })
                 .collect(),
         }),
         ..Default::default()
@@ -39,10 +37,7 @@ fn wish(kind: Kind) -> v1::Wish {
 #[test]
 fn what_cannot_be_wished_is_refused_with_what_to_do() {
     use v1::NodeState::{Active, Joining, Removed};
-    let three = cluster(
-        &[Active, Active, Active, Removed, Joining],
-        &[&[1, 2, 3], &[2, 3, 1]],
-    );
+    let three = cluster(&[Active, Active, Active, Removed, Joining], &[&[1, 2, 3], &[2, 3, 1]]);
     let one = cluster(&[Active], &[&[1]]);
     let away = |nodes: &[NodeId]| -> BTreeMap<NodeId, String> {
         nodes.iter().map(|n| (*n, "no answer".to_owned())).collect()
@@ -55,36 +50,16 @@ fn what_cannot_be_wished_is_refused_with_what_to_do() {
             &none,
             "there is no node 9; the cluster has nodes 1 (host1), 2 (host2), 3 (host3) and 5 (host5)",
         ),
-        (
-            &three,
-            vec![wish(Kind::Drain(4))],
-            &none,
-            "node 4 (host4) has already been removed",
-        ),
-        (
-            &three,
-            vec![wish(Kind::Activate(5))],
-            &none,
-            "still joining",
-        ),
-        (
-            &three,
-            vec![v1::Wish::default()],
-            &none,
-            "a requested change is empty",
-        ),
+        (&three, vec![wish(Kind::Drain(4))], &none, "node 4 (host4) has already been removed"),
+        (&three, vec![wish(Kind::Activate(5))], &none, "still joining"),
+        (&three, vec![v1::Wish::default()], &none, "a requested change is empty"),
         (
             &three,
             vec![wish(Kind::Drain(1)), wish(Kind::Remove(1))],
             &none,
             "two changes were requested for node 1",
         ),
-        (
-            &one,
-            vec![wish(Kind::Drain(1))],
-            &none,
-            "no node would be left",
-        ),
+        (&one, vec![wish(Kind::Drain(1))], &none, "no node would be left"),
         (
             &three,
             vec![wish(Kind::Remove(1)), wish(Kind::Remove(2))],
@@ -104,9 +79,7 @@ fn what_cannot_be_wished_is_refused_with_what_to_do() {
             "one at a time, or add nodes first",
         ),
     ] {
-        let found = plan(cluster, &wishes, away, &BTreeSet::from([1]))
-            .err()
-            .unwrap_or_default();
+        let found = plan(cluster, &wishes, away, &BTreeSet::from([1])).err().unwrap_or_default();
         assert!(found.contains(says), "{wishes:?}: {found:?}");
     }
 }
@@ -125,19 +98,13 @@ fn one_that_runs_and_holds_replicas_is_removed_only_by_force() {
             && refused.contains("--force"),
         "{refused}"
     );
-    for (wishes, away) in [
-        (unused(4), &none),
-        (unused(2), &away),
-        ([wish(Kind::Remove(2))], &none),
-    ] {
+    for (wishes, away) in [(unused(4), &none), (unused(2), &away), ([wish(Kind::Remove(2))], &none)]
+    {
         let planned = plan(&four, &wishes, away, &voters).expect("a plan");
         let text = String::new;
         let begun = planned.begin(text(), wishes.to_vec(), text(), text());
         let recorded = begun.change.expect("a change").wishes;
-        assert!(
-            matches!(recorded[0].wish, Some(Kind::Remove(2 | 4))),
-            "{recorded:?}"
-        );
+        assert!(matches!(recorded[0].wish, Some(Kind::Remove(2 | 4))), "{recorded:?}");
     }
 }
 
@@ -187,10 +154,7 @@ fn a_plan_heals_a_shard_with_fewer_voters_than_the_layout_names() {
     let even = cluster(&[v1::NodeState::Active; 3], &[&[1, 2, 3], &[2, 3, 1]]);
     let planned = || plan(&even, &[], &BTreeMap::new(), &BTreeSet::new()).expect("a plan");
     let node = |id| v1::NodeStatus {
-        info: Some(v1::NodeInfo {
-            id,
-            ..Default::default()
-        }),
+        info: Some(v1::NodeInfo { id, ..Default::default() }),
         reachable: true,
         ..Default::default()
     };
@@ -201,19 +165,13 @@ fn a_plan_heals_a_shard_with_fewer_voters_than_the_layout_names() {
             owner: 1,
             layout: vec![1, 2, 3],
             voters: vec![1, 2],
-            replicas: vec![v1::ReplicaStatus {
-                node: 1,
-                ..Default::default()
-            }],
+            replicas: vec![v1::ReplicaStatus { node: 1, ..Default::default() }],
             ..Default::default()
         }],
         ..Default::default()
     };
     assert!(planned().is_empty());
-    assert_eq!(
-        crate::health::problems::of(&status)[0].kind,
-        "layout_differs"
-    );
+    assert_eq!(crate::health::problems::of(&status)[0].kind, "layout_differs");
     assert_eq!(planned().healing(&status).plan.moves[0].add, [3]);
     status.nodes[2].reachable = false;
     assert!(planned().healing(&status).is_empty());

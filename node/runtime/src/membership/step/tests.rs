@@ -33,10 +33,7 @@ fn an_owner_that_leaves_hands_over_to_one_that_can_own() {
         let caught_up = set(&[4]);
         for (away, expected) in [(vec![], all_able), (vec![1], without_1)] {
             let away = set(&away);
-            let around = Around {
-                able: truth.voters.difference(&away).copied().collect(),
-                away,
-            };
+            let around = Around { able: truth.voters.difference(&away).copied().collect(), away };
             let step = text_of(next_step(&truth, &target, &caught_up, &around));
             assert!(step.contains(expected), "{voters:?} to {target:?}: {step}");
         }
@@ -47,30 +44,15 @@ fn an_owner_that_leaves_hands_over_to_one_that_can_own() {
 fn nobody_who_is_away_is_made_a_voter() {
     for (voters, target, caught_up, away, expected) in [
         // Reachable nodes catch up first.
-        (
-            vec![1],
-            vec![4, 5],
-            vec![4],
-            vec![4],
-            "until node 5 has caught up",
-        ),
+        (vec![1], vec![4, 5], vec![4], vec![4], "until node 5 has caught up"),
         (vec![1], vec![4, 5], vec![5], vec![4], "wait for 4"),
         (vec![1], vec![4, 5], vec![4, 5], vec![], "make [1, 4, 5]"),
         // An existing voter may be unreachable, but a majority may not.
-        (
-            vec![1, 2, 3],
-            vec![1, 2, 4],
-            vec![4],
-            vec![2],
-            "make [1, 2, 4]",
-        ),
+        (vec![1, 2, 3], vec![1, 2, 4], vec![4], vec![2], "make [1, 2, 4]"),
         (vec![1, 2, 3], vec![1, 2], vec![], vec![2], "wait for 2"),
     ] {
         let truth = truth(1, &voters, &target);
-        let around = Around {
-            able: BTreeSet::new(),
-            away: set(&away),
-        };
+        let around = Around { able: BTreeSet::new(), away: set(&away) };
         let mut caught_up = set(&caught_up);
         caught_up.retain(|n| !away.contains(n));
         let step = text_of(next_step(&truth, &target, &caught_up, &around));

@@ -115,12 +115,7 @@ fn past(customer: u64) -> Vec<Step> {
                 break;
             }
             let draw = rng.random::<u32>() as usize;
-            steps.push(Step {
-                customer,
-                kind,
-                seconds_ago,
-                draw,
-            });
+            steps.push(Step { customer, kind, seconds_ago, draw });
         }
     }
     steps
@@ -128,9 +123,7 @@ fn past(customer: u64) -> Vec<Step> {
 
 /// The total of all orders in [`history`].
 pub(super) fn revenue(customers: u64) -> usize {
-    let orders = (0..customers)
-        .flat_map(past)
-        .filter(|step| step.kind == ORDER);
+    let orders = (0..customers).flat_map(past).filter(|step| step.kind == ORDER);
     orders.map(|step| step.price()).sum()
 }
 
@@ -141,11 +134,7 @@ pub(super) fn history(customers: u64) -> impl Iterator<Item = Result<Signal>> {
         let last = steps.len() - 1;
         steps.into_iter().enumerate().map(move |(at, step)| {
             let time = now - SignedDuration::from_secs(step.seconds_ago);
-            let place = if at == last {
-                History::Last
-            } else {
-                History::More
-            };
+            let place = if at == last { History::Last } else { History::More };
             Ok(step.signal(now, at == 0)?.time(time).history(place))
         })
     })
@@ -165,12 +154,7 @@ pub(super) fn traffic(customers: u64) -> impl Iterator<Item = Result<Signal>> {
             _ => (newcomer, VIEW),
         };
         let draw = rng.random::<u32>() as usize;
-        let step = Step {
-            customer,
-            kind,
-            seconds_ago: 0,
-            draw,
-        };
+        let step = Step { customer, kind, seconds_ago: 0, draw };
         step.signal(now, kind == CONTACT || customer == newcomer)
     })
 }

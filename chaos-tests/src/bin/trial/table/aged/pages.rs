@@ -47,29 +47,17 @@ pub(super) async fn customers(
     load(server, "The search box's first query", &find, figures).await?;
     let search = [("customers/list", json!({ "search": prefix }))];
     let pages = load(server, "The first customer search", &search, figures).await?;
-    ensure!(
-        json!(pages).to_string().contains(&address),
-        "the search missed {address}"
-    );
+    ensure!(json!(pages).to_string().contains(&address), "the search missed {address}");
 
     let preview = |when: &str| {
         let text = format!("audience: trial\nwhen: {when}\n");
         [("audiences/preview", json!({ "text": text }))]
     };
     let by_tier = preview("customer.tier == 'pro'");
-    let pages = load(
-        server,
-        "An exact preview of an attribute",
-        &by_tier,
-        figures,
-    )
-    .await?;
+    let pages = load(server, "An exact preview of an attribute", &by_tier, figures).await?;
     let members: f64 = pages.iter().map(|page| number(&page["members"])).sum();
     let expected = customers.div_ceil(3) as f64;
-    ensure!(
-        members == expected,
-        "the preview has {members} members instead of {expected}"
-    );
+    ensure!(members == expected, "the preview has {members} members instead of {expected}");
     let by_sum = preview("sum(shop.order.placed, 200d, signal.data.total) >= 750");
     load(server, "An exact preview of a new sum", &by_sum, figures).await?;
     Ok(())
@@ -92,10 +80,7 @@ pub(super) async fn dashboards(
     };
     let revenue = run("Six cards' first load", SIX_CARDS).await?;
     let expected = company::revenue(customers) as f64;
-    ensure!(
-        revenue == expected,
-        "the revenue is {revenue} instead of {expected}"
-    );
+    ensure!(revenue == expected, "the revenue is {revenue} instead of {expected}");
     send(server, company::traffic(customers).take(100)).await?;
     run("Six cards after 100 signals", SIX_CARDS).await?;
     for property in ["event.device", "customer.tier"] {
@@ -116,24 +101,16 @@ async fn load(
     figures: &mut Figures,
 ) -> Result<Vec<Value>> {
     let (before, start) = (cpu(server.process())?, Instant::now());
-    let all = queries
-        .iter()
-        .map(|(method, request)| pages(server, method, request.clone()));
+    let all = queries.iter().map(|(method, request)| pages(server, method, request.clone()));
     let pages = try_join_all(all).await?;
     figures.add(&format!("{what}: ms"), start.elapsed().as_secs_f64() * 1e3);
-    figures.add(
-        "The same, ms of CPU",
-        (cpu(server.process())? - before) * 1e3,
-    );
+    figures.add("The same, ms of CPU", (cpu(server.process())? - before) * 1e3);
     Ok(pages.concat())
 }
 
 /// Returns every page of a result, and repeats requests whose response is incomplete.
 async fn pages(server: &Server, method: &str, mut request: Value) -> Result<Vec<Value>> {
-    let url = format!(
-        "http://{}/api/v1/{method}?timeout=50",
-        server.http_address()
-    );
+    let url = format!("http://{}/api/v1/{method}?timeout=50", server.http_address());
     let headers = [("content-type", "application/json")];
     let (start, mut pages) = (Instant::now(), Vec::new());
     while start.elapsed() < WITHIN {
@@ -159,8 +136,5 @@ async fn pages(server: &Server, method: &str, mut request: Value) -> Result<Vec<
 
 /// Reads a number, which the JSON API may write as text, or omit if it is zero.
 fn number(value: &Value) -> f64 {
-    value
-        .as_f64()
-        .or_else(|| value.as_str()?.parse().ok())
-        .unwrap_or_default()
+    value.as_f64().or_else(|| value.as_str()?.parse().ok()).unwrap_or_default()
 }

@@ -54,14 +54,8 @@ async fn fill(setup: &Setup, customers: u64) -> Result<Server> {
     install_demo(setup, &server.data()).await?;
     server.again().await?;
     // A node computes saved dashboards when it starts, which would hide the cost of their first load.
-    server
-        .commands()
-        .ends(0, &["dashboard", "delete", "sales"])
-        .await?;
-    let signals: f64 = send(&server, company::history(customers))
-        .await?
-        .iter()
-        .sum();
+    server.commands().ends(0, &["dashboard", "delete", "sales"]).await?;
+    let signals: f64 = send(&server, company::history(customers)).await?.iter().sum();
     eprintln!("Imported {signals} signals; waiting for idle customers to be evicted");
     let sweep = 2 * IDLE_SECONDS + customers / u64::from(setup.shards) / CHECKED_PER_SECOND;
     loop {
@@ -99,11 +93,7 @@ async fn install_demo(setup: &Setup, data: &Path) -> Result<()> {
 /// The number of records that are not in memory.
 pub(super) async fn evicted(server: &Server) -> Result<f64> {
     let (_, metrics) = server.http("/metrics").await?;
-    let lines = metrics
-        .lines()
-        .filter(|line| line.starts_with("sojourn_customers_evicted"));
+    let lines = metrics.lines().filter(|line| line.starts_with("sojourn_customers_evicted"));
     let values = lines.filter_map(|line| line.rsplit(' ').next()?.parse::<f64>().ok());
-    values
-        .reduce(|a, b| a + b)
-        .context("the metrics lack the number of evicted customers")
+    values.reduce(|a, b| a + b).context("the metrics lack the number of evicted customers")
 }

@@ -12,24 +12,15 @@ async fn a_bounce_goes_to_the_email_that_it_names_and_survives_a_crash() -> Resu
     world.welcome(0).await?;
     run(&world.cli, 0, &format!("{SEND} --at-most 1 --wait")).await?;
     let mails = world.shop.relay.got();
-    let welcome = mails
-        .iter()
-        .find(|mail| mail.header("Subject") == "Welcome");
+    let welcome = mails.iter().find(|mail| mail.header("Subject") == "Welcome");
     let id = welcome.map(|mail| mail.header("Message-ID"));
-    world
-        .post(
-            "",
-            json!({ "to": address(0), "why": "hard_bounce", "smtp-id": id }),
-        )
-        .await?;
+    world.post("", json!({ "to": address(0), "why": "hard_bounce", "smtp-id": id })).await?;
     // Some providers also report that they have suppressed the address.
     world.report("", 0, "hard_bounce").await?;
     world.shop.server.crash().await?;
     world.cli = world.shop.server.commands();
     agrees("the bounces", &["Welcome".to_owned()], async || {
-        let rows = world
-            .rows("customer messages visitor=m0 --only bounced")
-            .await;
+        let rows = world.rows("customer messages visitor=m0 --only bounced").await;
         Ok(column(&rows.unwrap_or_default(), "/subject"))
     })
     .await
@@ -43,12 +34,8 @@ async fn a_repeat_after_midnight_raises_no_second_signal() -> Result<()> {
     for (at, expected) in [("01T23:59:59", 1), ("02T00:00:01", 1), ("04T12:00:00", 2)] {
         let event =
             json!({ "to": address(0), "why": "hard_bounce", "at": format!("2025-03-{at}Z") });
-        world
-            .post("common_signals: true\ntime: body.at", event)
-            .await?;
-        let timeline = world
-            .rows(&format!("execution timeline --customer {who}"))
-            .await?;
+        world.post("common_signals: true\ntime: body.at", event).await?;
+        let timeline = world.rows(&format!("execution timeline --customer {who}")).await?;
         let mut raised = column(&timeline, "/cause/signal/type");
         raised.retain(|kind| kind == "email.bounced");
         ensure!(raised.len() == expected, "{at}: {timeline:?}");
@@ -63,21 +50,10 @@ async fn a_report_about_another_senders_email_only_suppresses_the_address() -> R
     world.welcome(0).await?;
     for id in ["invoice.7", "0123456789abcdef0123456789abcdef"] {
         let id = format!("<{id}@billing.example>");
-        world
-            .post(
-                "",
-                json!({ "to": address(0), "why": "hard_bounce", "smtp-id": id }),
-            )
-            .await?;
+        world.post("", json!({ "to": address(0), "why": "hard_bounce", "smtp-id": id })).await?;
     }
-    ensure!(
-        run(&world.cli, 0, "suppression list")
-            .await?
-            .contains(&address(0))
-    );
-    let bounced = world
-        .rows("customer messages visitor=m0 --only bounced")
-        .await?;
+    ensure!(run(&world.cli, 0, "suppression list").await?.contains(&address(0)));
+    let bounced = world.rows("customer messages visitor=m0 --only bounced").await?;
     ensure!(bounced.is_empty(), "{bounced:?}");
     Ok(())
 }

@@ -29,15 +29,8 @@ type: '"esp.event"'
 customer: { email: body.to }
 suppress: { address: body.to, reason: body.why }
 "#;
-pub const RESULTS: [&str; 7] = [
-    "sent",
-    "skipped",
-    "bounced",
-    "opened",
-    "clicked",
-    "complained",
-    "unsubscribed",
-];
+pub const RESULTS: [&str; 7] =
+    ["sent", "skipped", "bounced", "opened", "clicked", "complained", "unsubscribed"];
 
 /// A server, and the events that its streams have delivered.
 pub struct World {
@@ -49,10 +42,7 @@ pub struct World {
 
 /// Extracts the string at a JSON pointer from each row, and sorts the results.
 pub fn column<'a>(rows: impl IntoIterator<Item = &'a Value>, pointer: &str) -> Vec<String> {
-    sorted(
-        rows.into_iter()
-            .filter_map(|row| Some(row.pointer(pointer)?.as_str()?.to_owned())),
-    )
+    sorted(rows.into_iter().filter_map(|row| Some(row.pointer(pointer)?.as_str()?.to_owned())))
 }
 
 pub fn sorted(texts: impl IntoIterator<Item = String>) -> Vec<String> {
@@ -99,9 +89,7 @@ impl World {
         publish(&shop.client, WELCOME).await?;
         run(&cli, 0, &format!("endpoint put sink --url {}", sink.url)).await?;
         run(&cli, 0, "stream put plain --endpoint sink").await?;
-        let messages = RESULTS
-            .map(|result| format!("--type message.{result}"))
-            .join(" ");
+        let messages = RESULTS.map(|result| format!("--type message.{result}")).join(" ");
         let consent = [
             "consent.unsubscribed",
             "consent.subscribed",
@@ -110,80 +98,48 @@ impl World {
             "suppression.removed",
         ]
         .join(" --type ");
-        run(
-            &cli,
-            0,
-            &format!("stream put mail --endpoint sink {messages} --type {consent}"),
-        )
-        .await?;
-        Ok(World {
-            shop,
-            cli,
-            events,
-            _sink: sink,
-        })
+        run(&cli, 0, &format!("stream put mail --endpoint sink {messages} --type {consent}"))
+            .await?;
+        Ok(World { shop, cli, events, _sink: sink })
     }
 
     /// Runs a command that prints JSON Lines.
     pub async fn rows(&self, command: &str) -> Result<Vec<Value>> {
         let output = run(&self.cli, 0, &format!("{command} --json")).await?;
-        Ok(output
-            .lines()
-            .filter_map(|line| serde_json::from_str(line).ok())
-            .collect())
+        Ok(output.lines().filter_map(|line| serde_json::from_str(line).ok()).collect())
     }
 
     pub fn streamed(&self, kind: &str) -> Vec<Value> {
-        self.events
-            .lock()
-            .iter()
-            .filter(|event| event["type"] == kind)
-            .cloned()
-            .collect()
+        self.events.lock().iter().filter(|event| event["type"] == kind).cloned().collect()
     }
 
     /// The addresses for which the relay has accepted an email with this subject.
     pub fn relayed(&self, subject: &str) -> Vec<String> {
         let all = self.shop.relay.got().into_iter();
-        sorted(
-            all.filter(|mail| mail.header("Subject") == subject)
-                .map(|mail| mail.to),
-        )
+        sorted(all.filter(|mail| mail.header("Subject") == subject).map(|mail| mail.to))
     }
 
     pub async fn welcome(&self, n: usize) -> Result<()> {
         send(&self.shop.client, signal("shop.joined", "1", &key(n))).await?;
-        agrees(
-            "both emails are sent",
-            &["journey".into(), "staff".into()],
-            async || {
-                Ok(column(
-                    &self
-                        .rows(&format!("customer messages {} --only sent", key(n)))
-                        .await?,
-                    "/class",
-                ))
-            },
-        )
+        agrees("both emails are sent", &["journey".into(), "staff".into()], async || {
+            Ok(column(
+                &self.rows(&format!("customer messages {} --only sent", key(n))).await?,
+                "/class",
+            ))
+        })
         .await
     }
 
     /// Posts an email provider's report, such as a bounce, for member `n`. `keys` is extra YAML for the hook's definition.
     pub async fn report(&self, keys: &str, n: usize, why: &str) -> Result<()> {
-        self.post(keys, json!({ "to": address(n), "why": why }))
-            .await
+        self.post(keys, json!({ "to": address(n), "why": why })).await
     }
 
     /// Delivers an event twice, each time until it is acknowledged.
     pub async fn post(&self, keys: &str, event: Value) -> Result<()> {
         let file = self.shop.server.scratch().join("hook.yaml");
         std::fs::write(&file, format!("{HOOK}{keys}"))?;
-        let output = run(
-            &self.cli,
-            0,
-            &format!("hook put esp --file {}", file.display()),
-        )
-        .await?;
+        let output = run(&self.cli, 0, &format!("hook put esp --file {}", file.display())).await?;
         let path = output
             .split_whitespace()
             .find_map(|word| word.split_once("/hooks/"))
@@ -206,24 +162,17 @@ impl World {
     /// Makes recipient `n` click the email's link if `clicks` is set, and unsubscribe otherwise.
     pub async fn react(&self, n: usize, clicks: bool) -> Result<()> {
         let (mails, site) = (self.shop.relay.got(), self.shop.server.http_address());
-        let mail = mails
-            .iter()
-            .find(|mail| mail.to == address(n))
-            .context("an email")?;
+        let mail = mails.iter().find(|mail| mail.to == address(n)).context("an email")?;
         if clicks {
             let html = mail.part("text/html");
             let link = &html[html.find("/mail/c/").context("a tracked link")?..];
-            return http::ask(site, link.split('"').next().unwrap_or_default())
-                .await
-                .map(drop);
+            return http::ask(site, link.split('"').next().unwrap_or_default()).await.map(drop);
         }
         let link = mail
             .header("List-Unsubscribe")
             .trim_matches(['<', '>'])
             .replace("localhost", &site.to_string());
-        http::post(&link, &[], "List-Unsubscribe=One-Click")
-            .await
-            .map(drop)
+        http::post(&link, &[], "List-Unsubscribe=One-Click").await.map(drop)
     }
 
     pub async fn save(&self, audience: &str, when: &str) -> Result<()> {
@@ -254,10 +203,8 @@ impl World {
             &file,
             "{ dashboard: mail, cards: [{ title: T, type: emails, by: journey }] }",
         )?;
-        let result = self
-            .cli
-            .json(&words(&format!("dashboard run --file {}", file.display())))
-            .await?;
+        let result =
+            self.cli.json(&words(&format!("dashboard run --file {}", file.display()))).await?;
         let card = &result["cards"][0];
         let mut rows = card["rows"].as_array().into_iter().flatten();
         let row = rows
@@ -266,36 +213,23 @@ impl World {
         let columns = card["columns"].as_array().into_iter().flatten().enumerate();
         Ok(columns
             .map(|(at, one)| {
-                (
-                    one["label"].as_str().unwrap_or_default(),
-                    row["cells"][at]["value"].clone(),
-                )
+                (one["label"].as_str().unwrap_or_default(), row["cells"][at]["value"].clone())
             })
             .collect())
     }
 
     /// Adds a member whose address is only an attribute, so that a provider's report has to search for them.
     pub async fn add(&self, n: usize) -> Result<()> {
-        set(
-            &self.shop.client,
-            &key(n),
-            json!({ "plan": "pro", "email": address(n) }),
-        )
-        .await
-        .map(drop)
+        set(&self.shop.client, &key(n), json!({ "plan": "pro", "email": address(n) }))
+            .await
+            .map(drop)
     }
 
     /// Merges a member into a new customer whose identifier has a higher priority.
     pub async fn merge(&self, n: usize) -> Result<()> {
         let client = &self.shop.client;
         set(client, &format!("crm=m{n}"), json!({ "seats": 1 })).await?;
-        set(
-            client,
-            &format!("crm=m{n} {}", key(n)),
-            json!({ "seats": 2 }),
-        )
-        .await
-        .map(drop)
+        set(client, &format!("crm=m{n} {}", key(n)), json!({ "seats": 2 })).await.map(drop)
     }
 }
 

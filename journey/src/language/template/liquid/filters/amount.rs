@@ -12,9 +12,7 @@ const MAX_DECIMALS: u8 = 20;
 const DEFAULT_DECIMALS: u8 = 3;
 
 pub(super) fn decimals(value: &Value) -> Result<u8, String> {
-    let count = u8::try_from(values::integer(value)?)
-        .ok()
-        .filter(|count| *count <= MAX_DECIMALS);
+    let count = u8::try_from(values::integer(value)?).ok().filter(|count| *count <= MAX_DECIMALS);
     count.ok_or_else(|| format!("takes 0 to {MAX_DECIMALS} decimals"))
 }
 
@@ -27,11 +25,8 @@ pub(super) fn number(a: &Arguments<'_>) -> Filtered {
     if is_blank(&a.input.value) {
         return Ok(Value::Null);
     }
-    let (sign, digits) = write(
-        &a.input.value,
-        a.given(0).map(decimals).transpose()?,
-        Locale::of(a),
-    )?;
+    let (sign, digits) =
+        write(&a.input.value, a.given(0).map(decimals).transpose()?, Locale::of(a))?;
     string(format!("{sign}{digits}"))
 }
 
@@ -109,9 +104,7 @@ fn write(
     let sizes = locale.group_sizes();
     let mut groups = Vec::new();
     for size in sizes.iter().chain(sizes.last().into_iter().cycle()) {
-        let Some(size) = usize::try_from(*size)
-            .ok()
-            .filter(|size| (1..whole.len()).contains(size))
+        let Some(size) = usize::try_from(*size).ok().filter(|size| (1..whole.len()).contains(size))
         else {
             break;
         };
@@ -122,19 +115,9 @@ fn write(
     groups.push(whole);
     groups.reverse();
     let mut digits = groups.join(locale.group_separator());
-    let fraction = format!(
-        "{fraction:0<width$}",
-        width = usize::from(decimals.unwrap_or(0))
-    );
+    let fraction = format!("{fraction:0<width$}", width = usize::from(decimals.unwrap_or(0)));
     if !fraction.is_empty() {
         digits.extend([locale.decimal_point(), &fraction]);
     }
-    Ok((
-        if rounded.starts_with('-') && unsigned != "0" {
-            "-"
-        } else {
-            ""
-        },
-        digits,
-    ))
+    Ok((if rounded.starts_with('-') && unsigned != "0" { "-" } else { "" }, digits))
 }

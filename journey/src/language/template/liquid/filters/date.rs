@@ -26,12 +26,7 @@ pub(super) fn check_format(format: &str) -> Result<(), String> {
                 .to_owned(),
         );
     }
-    strftime(
-        &Timestamp::UNIX_EPOCH.to_zoned(TimeZone::UTC),
-        format,
-        Locale::ENGLISH,
-    )
-    .map(drop)
+    strftime(&Timestamp::UNIX_EPOCH.to_zoned(TimeZone::UTC), format, Locale::ENGLISH).map(drop)
 }
 
 /// The `date` filter. As in Liquid, a value that is not a date passes through unchanged.
@@ -70,12 +65,7 @@ fn format_day(a: &Arguments<'_>, format: &str, locale: Locale) -> Option<String>
     };
     // A timestamp at midnight counts as a plain date only if it comes from the customer's attributes, which often store dates
     // that way. In a signal's data, midnight UTC may be a real time, such as an evening appointment in America.
-    let mut sources = a
-        .input
-        .origin
-        .read
-        .iter()
-        .filter_map(|index| a.expressions.get(*index));
+    let mut sources = a.input.origin.read.iter().filter_map(|index| a.expressions.get(*index));
     let may_be_day = date.instant.is_some() && sources.all(|source| source.uses("customer"));
     let day = date.day().filter(|_| !date.has_time || may_be_day)?;
     let print = |day: Date, unit: i8| {
@@ -93,21 +83,11 @@ fn format_day(a: &Arguments<'_>, format: &str, locale: Locale) -> Option<String>
 fn expand(format: &str, locale: Locale) -> Result<&str, String> {
     Ok(match format {
         // Use the ISO format for locales that count years in eras or have their own digits.
-        "short"
-            if ["%E", "%O"]
-                .iter()
-                .any(|code| locale.date_format().contains(code)) =>
-        {
-            "%F"
-        }
+        "short" if ["%E", "%O"].iter().any(|code| locale.date_format().contains(code)) => "%F",
         "short" => locale.date_format(),
         "long" => locale.long_date_formats()[0],
         "full" => locale.long_date_formats()[1],
-        "time"
-            if ["%r", "%I", "%l"]
-                .iter()
-                .any(|code| locale.time_format().contains(code)) =>
-        {
+        "time" if ["%r", "%I", "%l"].iter().any(|code| locale.time_format().contains(code)) => {
             "%-I:%M %p"
         }
         "time" => "%H:%M",
@@ -123,19 +103,14 @@ fn read(a: &Arguments<'_>, shown_in: &TimeZone) -> Option<Time> {
     let Value::String(text) = value else {
         return Rules::Current.timestamp(value, shown_in).ok();
     };
-    if ["now", "today"]
-        .iter()
-        .any(|word| text.trim().eq_ignore_ascii_case(word))
-    {
+    if ["now", "today"].iter().any(|word| text.trim().eq_ignore_ascii_case(word)) {
         return Some(a.scope.now);
     }
     // A time without an offset is in the journey's zone. A plain date is read in the display zone,
     // so that it does not shift to another day.
     let of_journey = a.base.formats.zone.as_ref().filter(|_| text.contains(':'));
     let number = reading::number(value);
-    let time = Rules::Current.timestamp(
-        number.as_ref().unwrap_or(value),
-        of_journey.unwrap_or(shown_in),
-    );
+    let time =
+        Rules::Current.timestamp(number.as_ref().unwrap_or(value), of_journey.unwrap_or(shown_in));
     time.ok()
 }

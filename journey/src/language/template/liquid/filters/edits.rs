@@ -85,9 +85,7 @@ fn edits(filter: &str, a: &Arguments<'_>, result: &str) -> Option<Vec<Edit>> {
         "newline_to_br" => {
             let found = text.match_indices('\n').take(MAX_EDITS + 1);
             let line_end = |at: usize| at - usize::from(text[..at].ends_with('\r'))..at + 1;
-            found
-                .map(|(at, _)| (line_end(at), written("<br />\n")))
-                .collect()
+            found.map(|(at, _)| (line_end(at), written("<br />\n"))).collect()
         }
         "squish" => {
             let mut edits: Vec<Edit> = Vec::new();

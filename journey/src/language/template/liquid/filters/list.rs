@@ -26,9 +26,7 @@ pub(super) static FILTERS: &[Filter] = &[
     }),
     filter("join", &["[SEPARATOR]"], join),
     filter("slice", &["START", "[LENGTH]"], slice),
-    filter("reverse", &[], |a| {
-        collect(items(&a.input.value).into_iter().rev())
-    }),
+    filter("reverse", &[], |a| collect(items(&a.input.value).into_iter().rev())),
     filter("concat", &["LIST"], |a| {
         collect(items(&a.input.value).into_iter().chain(list(a.value(0))?))
     }),
@@ -36,11 +34,7 @@ pub(super) static FILTERS: &[Filter] = &[
     filter("sum", KEY, sum),
     filter("compact", KEY, |a| {
         with_keys(a, |all| {
-            collect(
-                all.iter()
-                    .filter(|(key, _)| **key != Value::Null)
-                    .map(|(_, item)| *item),
-            )
+            collect(all.iter().filter(|(key, _)| **key != Value::Null).map(|(_, item)| *item))
         })
     }),
     filter("uniq", KEY, |a| with_keys(a, unique)),
@@ -48,15 +42,9 @@ pub(super) static FILTERS: &[Filter] = &[
     filter("sort_natural", KEY, |a| with_keys(a, sort_natural)),
     filter("where", TEST, |a| select(a, true)),
     filter("reject", TEST, |a| select(a, false)),
-    filter("find", TEST, |a| {
-        search(a, Value::Null, |_, item| item.clone())
-    }),
-    filter("find_index", TEST, |a| {
-        search(a, Value::Null, |at, _| Value::Int(at))
-    }),
-    filter("has", TEST, |a| {
-        search(a, Value::Bool(false), |_, _| Value::Bool(true))
-    }),
+    filter("find", TEST, |a| search(a, Value::Null, |_, item| item.clone())),
+    filter("find_index", TEST, |a| search(a, Value::Null, |at, _| Value::Int(at))),
+    filter("has", TEST, |a| search(a, Value::Bool(false), |_, _| Value::Bool(true))),
 ];
 
 /// Pairs of a comparison key and its item.
@@ -92,10 +80,7 @@ fn property<'v>(item: &'v Value, name: &'v Value) -> Result<Option<&'v Value>, S
 }
 
 fn join(a: &Arguments<'_>) -> Filtered {
-    let parts: Vec<_> = items(&a.input.value)
-        .into_iter()
-        .map(values::text)
-        .collect();
+    let parts: Vec<_> = items(&a.input.value).into_iter().map(values::text).collect();
     let separator = a.text_or(0, " ");
     check_size(parts.len().saturating_mul(separator.len()))?;
     string(parts.join(&separator))
@@ -106,52 +91,30 @@ fn slice(a: &Arguments<'_>) -> Filtered {
     let length = Some(a.value(1)).filter(|length| values::is_truthy(length));
     let length = usize::try_from(length.map_or(Ok(1), values::integer)?).unwrap_or(0);
     let skipped = |size: usize| {
-        usize::try_from(if start < 0 {
-            start + size as i64
-        } else {
-            start
-        })
-        .unwrap_or(size)
+        usize::try_from(if start < 0 { start + size as i64 } else { start }).unwrap_or(size)
     };
     if let (Value::List(list), None) = (&a.input.value, &a.input.fragments) {
         return collect(list.iter().skip(skipped(list.len())).take(length));
     }
     let text = a.input.text();
-    string(
-        text.chars()
-            .skip(skipped(text.chars().count()))
-            .take(length)
-            .collect::<String>(),
-    )
+    string(text.chars().skip(skipped(text.chars().count())).take(length).collect::<String>())
 }
 
 fn map(input: &Value, name: &Value) -> Filtered {
     let read = |item| Ok(property(item, name)?.cloned().unwrap_or(Value::Null));
-    items(input)
-        .into_iter()
-        .map(read)
-        .collect::<Result<_, _>>()
-        .map(Value::List)
+    items(input).into_iter().map(read).collect::<Result<_, _>>().map(Value::List)
 }
 
 fn sum(a: &Arguments<'_>) -> Filtered {
-    let mapped = a
-        .given(0)
-        .map(|name| map(&a.input.value, name))
-        .transpose()?;
+    let mapped = a.given(0).map(|name| map(&a.input.value, name)).transpose()?;
     let terms = items(mapped.as_ref().unwrap_or(&a.input.value));
-    terms
-        .into_iter()
-        .try_fold(Value::Int(0), |sum, term| math::add(&sum, term))
+    terms.into_iter().try_fold(Value::Int(0), |sum, term| math::add(&sum, term))
 }
 
 fn with_keys(a: &Arguments<'_>, apply: fn(Keyed<'_>) -> Filtered) -> Filtered {
     let mut keyed = Vec::new();
     for item in items(&a.input.value) {
-        match a
-            .given(0)
-            .map_or(Ok(Some(item)), |name| property(item, name))?
-        {
+        match a.given(0).map_or(Ok(Some(item)), |name| property(item, name))? {
             Some(key) => keyed.push((key, item)),
             None => return Ok(Value::Null),
         }
@@ -186,10 +149,7 @@ fn sort_natural(mut all: Keyed<'_>) -> Filtered {
 
 /// Whether an item's property has the given value or, without one, is true.
 fn passes(item: &Value, a: &Arguments<'_>) -> Result<Option<bool>, String> {
-    let test = |found| {
-        a.given(1)
-            .map_or(values::is_truthy(found), |wanted| wanted.same(found))
-    };
+    let test = |found| a.given(1).map_or(values::is_truthy(found), |wanted| wanted.same(found));
     Ok(property(item, a.value(0))?.map(test))
 }
 

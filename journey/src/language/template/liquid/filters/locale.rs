@@ -46,15 +46,9 @@ impl Locale {
 
     /// The locale of a filter's `language`, or else of the reader.
     pub fn of(a: &Arguments<'_>) -> Locale {
-        let named = a
-            .option
-            .as_ref()
-            .and_then(|tag| language::normalize(&tag.to_text()));
-        let mut tags = named
-            .into_iter()
-            .chain(a.base.languages_for(a.scope.customer));
-        tags.find_map(|tag| Locale::find(&tag))
-            .unwrap_or(Locale::ENGLISH)
+        let named = a.option.as_ref().and_then(|tag| language::normalize(&tag.to_text()));
+        let mut tags = named.into_iter().chain(a.base.languages_for(a.scope.customer));
+        tags.find_map(|tag| Locale::find(&tag)).unwrap_or(Locale::ENGLISH)
     }
 
     /// The locale of a normalised tag. An unknown region falls back to the language's main region.
@@ -77,16 +71,9 @@ impl Locale {
         let id = |region: &str| {
             let name = format!("{language}_{region}");
             let latin = tag.contains("-Latn").then(|| format!("{name}@latin"));
-            latin
-                .into_iter()
-                .chain([name])
-                .find_map(|name| name.parse().ok())
+            latin.into_iter().chain([name]).find_map(|name| name.parse().ok())
         };
-        regions
-            .chain(main)
-            .chain([namesake.as_str()])
-            .find_map(id)
-            .map(Locale)
+        regions.chain(main).chain([namesake.as_str()]).find_map(id).map(Locale)
     }
 
     /// The formats of a date with the month's name, without and with the weekday. The library has only numeric ones.

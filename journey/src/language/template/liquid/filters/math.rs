@@ -19,9 +19,7 @@ pub(super) static FILTERS: &[Filter] = &[
             |a, b| a - b,
         )
     }),
-    filter("times", &["NUMBER"], |a| {
-        multiply(&a.input.value, a.value(0))
-    }),
+    filter("times", &["NUMBER"], |a| multiply(&a.input.value, a.value(0))),
     filter("divided_by", &["DIVISOR"], divide),
     filter("modulo", &["DIVISOR"], |a| {
         compute(
@@ -33,10 +31,7 @@ pub(super) static FILTERS: &[Filter] = &[
     }),
     filter("abs", &[], |a| {
         let input = number(&a.input.value)?;
-        multiply(
-            &input,
-            &Value::Int(if float(&input) < 0.0 { -1 } else { 1 }),
-        )
+        multiply(&input, &Value::Int(if float(&input) < 0.0 { -1 } else { 1 }))
     }),
     filter("ceil", &[], |a| whole(&a.input.value, f64::ceil)),
     filter("floor", &[], |a| whole(&a.input.value, f64::floor)),
@@ -96,10 +91,7 @@ fn float(number: &Value) -> f64 {
 fn decimal(number: &Value) -> Option<Decimal> {
     let text = number.to_text();
     let (whole, fraction) = text.split_once('.').unwrap_or((&text, ""));
-    Some((
-        [whole, fraction].concat().parse().ok()?,
-        fraction.len() as u32,
-    ))
+    Some(([whole, fraction].concat().parse().ok()?, fraction.len() as u32))
 }
 
 fn from_decimal((digits, scale): Decimal) -> Option<f64> {
@@ -115,16 +107,11 @@ fn align(a: &Value, b: &Value) -> Option<(i128, i128, u32)> {
 }
 
 fn integer(digits: Option<i128>) -> Filtered {
-    Ok(Value::Int(
-        digits.and_then(|n| n.try_into().ok()).ok_or(TOO_LARGE)?,
-    ))
+    Ok(Value::Int(digits.and_then(|n| n.try_into().ok()).ok_or(TOO_LARGE)?))
 }
 
 fn finite(number: f64) -> Filtered {
-    Ok(number
-        .is_finite()
-        .then_some(Value::Double(number))
-        .ok_or(TOO_LARGE)?)
+    Ok(number.is_finite().then_some(Value::Double(number)).ok_or(TOO_LARGE)?)
 }
 
 /// Applies an operation in exact decimal arithmetic, falling back to floating point (`approximate`) for fractions with too many digits.
@@ -139,29 +126,17 @@ fn compute(
     match (&a, &b) {
         (Value::Int(_), Value::Int(_)) => integer(result.map(|(digits, _)| digits)),
         _ => finite(
-            result
-                .and_then(from_decimal)
-                .unwrap_or_else(|| approximate(float(&a), float(&b))),
+            result.and_then(from_decimal).unwrap_or_else(|| approximate(float(&a), float(&b))),
         ),
     }
 }
 
 pub(super) fn add(a: &Value, b: &Value) -> Filtered {
-    compute(
-        a,
-        b,
-        |a, b, scale| Some((a.checked_add(b)?, scale)),
-        |a, b| a + b,
-    )
+    compute(a, b, |a, b, scale| Some((a.checked_add(b)?, scale)), |a, b| a + b)
 }
 
 fn multiply(a: &Value, b: &Value) -> Filtered {
-    compute(
-        a,
-        b,
-        |a, b, scale| Some((a.checked_mul(b)?, 2 * scale)),
-        |a, b| a * b,
-    )
+    compute(a, b, |a, b, scale| Some((a.checked_mul(b)?, 2 * scale)), |a, b| a * b)
 }
 
 /// The remainder, with the sign of the divisor.
@@ -170,10 +145,7 @@ fn modulo(a: i128, b: i128) -> Option<i128> {
 }
 
 fn divide(arguments: &Arguments<'_>) -> Filtered {
-    let (a, b) = (
-        number(&arguments.input.value)?,
-        divisor(arguments.value(0))?,
-    );
+    let (a, b) = (number(&arguments.input.value)?, divisor(arguments.value(0))?);
     match (align(&a, &b), &a, &b) {
         (Some((a, b, _)), Value::Int(_), Value::Int(_)) => {
             integer(modulo(a, b).map(|rest| (a - rest) / b))
@@ -196,9 +168,9 @@ pub(super) fn round(number: &Value, places: i32) -> Filtered {
     let Ok(dropped) = u32::try_from(i64::from(scale) - i64::from(places)) else {
         return Ok(number.clone());
     };
-    let kept = 10_i128.checked_pow(dropped).map_or(0, |unit| {
-        digits.saturating_add(digits.signum() * (unit / 2)) / unit
-    });
+    let kept = 10_i128
+        .checked_pow(dropped)
+        .map_or(0, |unit| digits.saturating_add(digits.signum() * (unit / 2)) / unit);
     match places {
         1.. => finite(from_decimal((kept, places.unsigned_abs())).ok_or(TOO_LARGE)?),
         _ => integer(kept.checked_mul(10_i128.saturating_pow(places.unsigned_abs()))),
@@ -207,9 +179,5 @@ pub(super) fn round(number: &Value, places: i32) -> Filtered {
 
 fn bound(a: &Arguments<'_>, beyond: Ordering) -> Filtered {
     let (input, limit) = (number(&a.input.value)?, number(a.value(0))?);
-    Ok(if values::order(&input, &limit) == Some(beyond) {
-        limit
-    } else {
-        input
-    })
+    Ok(if values::order(&input, &limit) == Some(beyond) { limit } else { input })
 }

@@ -50,9 +50,7 @@ pub(in crate::language::template::liquid) fn keep_parts(
                 trim(parts.iter_mut(), |text| text.trim_start_matches(is_space));
             }
             if filter != "lstrip" {
-                trim(parts.iter_mut().rev(), |text| {
-                    text.trim_end_matches(is_space)
-                });
+                trim(parts.iter_mut().rev(), |text| text.trim_end_matches(is_space));
             }
             Some((parts, a.input.is_joined))
         }
@@ -75,10 +73,7 @@ fn concatenate(sides: [&Datum; 2]) -> (Vec<Fragment>, bool) {
         None if is_joined && side.origin.read.is_empty() => {
             vec![Fragment::Text(side.text().into_owned())]
         }
-        None => vec![Fragment::Value(Printed::new(
-            side.text().into_owned(),
-            side.origin.encoded,
-        ))],
+        None => vec![Fragment::Value(Printed::new(side.text().into_owned(), side.origin.encoded))],
     });
     let mut all = Vec::new();
     for part in parts.into_iter().flatten() {

@@ -8,9 +8,7 @@ const MAX_WIDTH: usize = 64;
 
 pub(super) fn strftime(time: &Zoned, format: &str, locale: Locale) -> Result<String, String> {
     // Some languages use a different form of the month's name when the date includes a day.
-    let has_day = ["%d", "%-d", "%e", "%-e", "%_d"]
-        .iter()
-        .any(|day| format.contains(day));
+    let has_day = ["%d", "%-d", "%e", "%-e", "%_d"].iter().any(|day| format.contains(day));
     let mut written = String::new();
     let mut rest = format;
     while let Some((before, field)) = rest.split_once('%') {
@@ -26,9 +24,7 @@ pub(super) fn strftime(time: &Zoned, format: &str, locale: Locale) -> Result<Str
             _ => !flags.contains(':'),
         };
         if !takes_flags {
-            return Err(format!(
-                "has no code `%{flags}{width}{code}`; write `%{code}`"
-            ));
+            return Err(format!("has no code `%{flags}{width}{code}`; write `%{code}`"));
         }
         let width = width.parse().ok().map(|width: usize| width.min(MAX_WIDTH));
         let (text, usual_width, usual_padding) = match (code, numeric(time, code)) {
@@ -49,9 +45,7 @@ pub(super) fn strftime(time: &Zoned, format: &str, locale: Locale) -> Result<Str
             flag => flag.unwrap_or(usual_padding),
         };
         if !flags.contains('-') {
-            let lacking = width
-                .unwrap_or(usual_width)
-                .saturating_sub(text.chars().count());
+            let lacking = width.unwrap_or(usual_width).saturating_sub(text.chars().count());
             written.extend(std::iter::repeat_n(padding, lacking));
         }
         written.push_str(&match code {
@@ -96,25 +90,17 @@ fn numeric(time: &Zoned, code: char) -> Option<(i64, usize, char)> {
 }
 
 fn textual(time: &Zoned, code: char, locale: Locale, has_day: bool) -> Result<String, String> {
-    let name = |names: &[&str], at: i8| {
-        names
-            .get(at as usize)
-            .map_or("", |name| name.trim())
-            .to_owned()
-    };
+    let name =
+        |names: &[&str], at: i8| names.get(at as usize).map_or("", |name| name.trim()).to_owned();
     let (month, weekday) = (time.month() - 1, time.weekday().to_sunday_zero_offset());
     let half = || {
         let own = Some(name(locale.day_halves(), time.hour() / 12)).filter(|own| !own.is_empty());
         own.unwrap_or_else(|| name(&["AM", "PM"], time.hour() / 12))
     };
     Ok(match code {
-        'B' => name(
-            locale
-                .standalone_months()
-                .filter(|_| !has_day)
-                .unwrap_or(locale.months()),
-            month,
-        ),
+        'B' => {
+            name(locale.standalone_months().filter(|_| !has_day).unwrap_or(locale.months()), month)
+        }
         'b' | 'h' => name(locale.short_months(), month),
         'A' => name(locale.days(), weekday),
         'a' => name(locale.short_days(), weekday),

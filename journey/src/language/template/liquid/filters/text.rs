@@ -13,24 +13,12 @@ pub(super) static FILTERS: &[Filter] = &[
     filter("upcase", &[], |a| string(a.input.text().to_uppercase())),
     filter("downcase", &[], |a| string(a.input.text().to_lowercase())),
     filter("capitalize", &[], |a| string(capitalize(&a.input.text()))),
-    filter("strip", &[], |a| {
-        string(a.input.text().trim_matches(is_space))
-    }),
-    filter("lstrip", &[], |a| {
-        string(a.input.text().trim_start_matches(is_space))
-    }),
-    filter("rstrip", &[], |a| {
-        string(a.input.text().trim_end_matches(is_space))
-    }),
-    filter("squish", &[], |a| {
-        unless_nil(a, |text| string(words(text).join(" ")))
-    }),
-    filter("strip_newlines", &[], |a| {
-        string(replace_newlines(&a.input.text(), ""))
-    }),
-    filter("newline_to_br", &[], |a| {
-        string(replace_newlines(&a.input.text(), "<br />\n"))
-    }),
+    filter("strip", &[], |a| string(a.input.text().trim_matches(is_space))),
+    filter("lstrip", &[], |a| string(a.input.text().trim_start_matches(is_space))),
+    filter("rstrip", &[], |a| string(a.input.text().trim_end_matches(is_space))),
+    filter("squish", &[], |a| unless_nil(a, |text| string(words(text).join(" ")))),
+    filter("strip_newlines", &[], |a| string(replace_newlines(&a.input.text(), ""))),
+    filter("newline_to_br", &[], |a| string(replace_newlines(&a.input.text(), "<br />\n"))),
     filter("strip_html", &[], strip_html),
     filter("remove", &["TEXT"], replace),
     filter("remove_first", &["TEXT"], replace_first),
@@ -39,9 +27,7 @@ pub(super) static FILTERS: &[Filter] = &[
     filter("replace_first", &["OLD", "[NEW]"], replace_first),
     filter("replace_last", &["OLD", "NEW"], replace_last),
     filter("split", &["SEPARATOR"], split),
-    filter("truncate", &["[LENGTH]", "[ENDING]"], |a| {
-        unless_nil(a, |text| truncate(text, a))
-    }),
+    filter("truncate", &["[LENGTH]", "[ENDING]"], |a| unless_nil(a, |text| truncate(text, a))),
     filter("truncatewords", &["[LENGTH]", "[ENDING]"], |a| {
         unless_nil(a, |text| truncate_words(text, a))
     }),
@@ -49,9 +35,7 @@ pub(super) static FILTERS: &[Filter] = &[
         let is_one = values::parse_number(&a.input.text()).is_some_and(|n| n.same(&Value::Int(1)));
         string(a.text(usize::from(!is_one)))
     }),
-    filter("escape", &[], |a| {
-        unless_nil(a, |text| string(escape_html(text)))
-    }),
+    filter("escape", &[], |a| unless_nil(a, |text| string(escape_html(text)))),
     filter("escape_once", &[], |a| string(escape_once(&a.input.text()))),
     filter("url_encode", &[], |a| {
         let link = a.input.link().filter(|link| url::is_link(link));
@@ -60,18 +44,12 @@ pub(super) static FILTERS: &[Filter] = &[
         })
     }),
     filter("url_decode", &[], |a| {
-        unless_nil(a, |text| {
-            string(url_decode(text).ok_or("needs encoded UTF-8 text")?)
-        })
+        unless_nil(a, |text| string(url_decode(text).ok_or("needs encoded UTF-8 text")?))
     }),
     filter("base64_encode", &[], |a| string(to_base64(&a.input.text()))),
     filter("base64_decode", &[], |a| from_base64(&a.input.text())),
     filter("base64_url_safe_encode", &[], |a| {
-        string(
-            to_base64(&a.input.text())
-                .replace('+', "-")
-                .replace('/', "_"),
-        )
+        string(to_base64(&a.input.text()).replace('+', "-").replace('/', "_"))
     }),
     filter("base64_url_safe_decode", &[], |a| {
         let text = a.input.text().replace('-', "+").replace('_', "/");
@@ -88,9 +66,7 @@ fn unless_nil(a: &Arguments<'_>, apply: impl FnOnce(&str) -> Filtered) -> Filter
 }
 
 fn words(text: &str) -> Vec<&str> {
-    text.split(is_space)
-        .filter(|word| !word.is_empty())
-        .collect()
+    text.split(is_space).filter(|word| !word.is_empty()).collect()
 }
 
 pub(super) fn replace_newlines(text: &str, with: &str) -> String {
@@ -150,11 +126,7 @@ fn split(a: &Arguments<'_>) -> Filtered {
     if parts.len() as u64 > MAX_STEPS {
         return Err(format!("would produce more than {MAX_STEPS} items"));
     }
-    parts
-        .into_iter()
-        .map(string)
-        .collect::<Result<_, _>>()
-        .map(Value::List)
+    parts.into_iter().map(string).collect::<Result<_, _>>().map(Value::List)
 }
 
 fn truncate(text: &str, a: &Arguments<'_>) -> Filtered {
@@ -162,9 +134,7 @@ fn truncate(text: &str, a: &Arguments<'_>) -> Filtered {
     if text.chars().count() as i64 <= length {
         return string(text);
     }
-    let kept = usize::try_from(length)
-        .unwrap_or(0)
-        .saturating_sub(ending.chars().count());
+    let kept = usize::try_from(length).unwrap_or(0).saturating_sub(ending.chars().count());
     string(text.chars().take(kept).collect::<String>() + &ending)
 }
 
@@ -179,15 +149,8 @@ fn truncate_words(text: &str, a: &Arguments<'_>) -> Filtered {
 }
 
 fn strip_html(a: &Arguments<'_>) -> Filtered {
-    let blocks = vec![
-        ("<script", "</script>"),
-        ("<!--", "-->"),
-        ("<style", "</style>"),
-    ];
-    string(remove_spans(
-        &remove_spans(&a.input.text(), blocks),
-        vec![("<", ">")],
-    ))
+    let blocks = vec![("<script", "</script>"), ("<!--", "-->"), ("<style", "</style>")];
+    string(remove_spans(&remove_spans(&a.input.text(), blocks), vec![("<", ">")]))
 }
 
 fn remove_spans(mut text: &str, mut spans: Vec<(&str, &str)>) -> String {
@@ -232,8 +195,6 @@ fn from_base64(text: &str) -> Filtered {
         }
     }
     // Encoding the result again reveals invalid digits and padding.
-    let decoded = String::from_utf8(bytes)
-        .ok()
-        .filter(|decoded| to_base64(decoded) == text);
+    let decoded = String::from_utf8(bytes).ok().filter(|decoded| to_base64(decoded) == text);
     string(decoded.ok_or("needs UTF-8 text in Base64")?)
 }

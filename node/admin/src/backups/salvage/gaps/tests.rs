@@ -1,13 +1,8 @@
 use super::*;
 
 fn layout(shards: &[&[NodeId]]) -> stored::Layout {
-    let voters = |nodes: &&[NodeId]| stored::ShardVoters {
-        voters: nodes.to_vec(),
-    };
-    stored::Layout {
-        version: 2,
-        shards: shards.iter().map(voters).collect(),
-    }
+    let voters = |nodes: &&[NodeId]| stored::ShardVoters { voters: nodes.to_vec() };
+    stored::Layout { version: 2, shards: shards.iter().map(voters).collect() }
 }
 
 /// Five active nodes, with these voters for each shard.
@@ -27,15 +22,10 @@ fn five_nodes(shards: &[&[NodeId]]) -> ClusterState {
 
 /// Each shard is given as its holders and the time of its last change.
 fn coverage(survivors: &[NodeId], shards: &[(&[NodeId], i64)]) -> Coverage {
-    let holder = |node: &NodeId| Holder {
-        node: *node,
-        was_truncated: false,
-    };
+    let holder = |node: &NodeId| Holder { node: *node, was_truncated: false };
     let shard = |(holders, last_at): &(&[NodeId], i64)| {
-        (!holders.is_empty()).then(|| Shard {
-            holders: holders.iter().map(holder).collect(),
-            last_at: *last_at,
-        })
+        (!holders.is_empty())
+            .then(|| Shard { holders: holders.iter().map(holder).collect(), last_at: *last_at })
     };
     Coverage {
         survivors: survivors.iter().copied().collect(),
@@ -108,10 +98,7 @@ fn a_shard_without_a_replica_is_reported_with_the_nodes_that_had_it() {
     let found = coverage(&[1, 2], &[(&[1, 2], 102), (&[], 0)]);
 
     let gaps = find(&cluster, &found);
-    assert_eq!(
-        gaps.lacks[0],
-        "all customers of shard 1 of 2, for which nodes 1, 2 had no replica"
-    );
+    assert_eq!(gaps.lacks[0], "all customers of shard 1 of 2, for which nodes 1, 2 had no replica");
     assert_eq!(gaps.consent.len(), 1);
     let advice = gaps.advice.unwrap_or_default();
     assert!(advice.contains("nodes 3 (host-3), 4 (host-4), 5 (host-5)"));
