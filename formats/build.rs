@@ -16,10 +16,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         let mut files = Vec::new();
         for name in ["preset.yaml", "endpoint.yaml", "hook.yaml", "signals.yaml"] {
             let path = directory.join(name);
-            files.push(match path.exists() {
-                true => std::fs::read_to_string(path)?,
-                false => String::new(),
-            });
+            files.push(if path.exists() { std::fs::read_to_string(path)? } else { String::new() });
         }
         let name = directory.file_name().unwrap_or_default().to_string_lossy();
         writeln!(code, "({name:?}, {files:?}),")?;

@@ -99,9 +99,12 @@ impl Ring {
     /// The nodes of `order` that may join `voters`: those in an unused zone, or any other once every zone is used.
     pub(crate) fn candidates(&self, order: &[NodeId], voters: &[NodeId]) -> Vec<NodeId> {
         let used = self.zones_of(voters);
-        let may_join = |node: &NodeId| match used.len() == self.zone_count {
-            true => !voters.contains(node),
-            false => !used.contains(&self.zones[node]),
+        let may_join = |node: &NodeId| {
+            if used.len() == self.zone_count {
+                !voters.contains(node)
+            } else {
+                !used.contains(&self.zones[node])
+            }
         };
         order.iter().copied().filter(may_join).collect()
     }

@@ -64,10 +64,8 @@ pub(crate) fn vote_of(
         ));
     }
     if vote.committed != leads {
-        let (found, expected) = match leads {
-            true => ("a candidate", "a leader"),
-            false => ("a leader", "a candidate"),
-        };
+        let (found, expected) =
+            if leads { ("a candidate", "a leader") } else { ("a leader", "a candidate") };
         return Err(format!("the vote belongs to {found}, expected {expected}"));
     }
     Ok(vote)

@@ -38,10 +38,7 @@ pub fn summary(context: &ShardContext, workspace: &str) -> ShardSummary {
     let members = stored.members.iter();
     ShardSummary {
         members: members.map(|(key, count)| (Key(*key), *count)).collect(),
-        computed: match audiences.is_upgraded_at(stored.computed) {
-            true => stored.computed,
-            false => 0,
-        },
+        computed: if audiences.is_upgraded_at(stored.computed) { stored.computed } else { 0 },
         dropped: stored.dropped,
         dropped_at: (stored.dropped > 0).then_some(Time(stored.dropped_at)),
     }
@@ -59,9 +56,8 @@ pub fn scan(
     buckets: usize,
     visit: &mut dyn FnMut(u64, &CustomerState) -> Result<(), ReadError>,
 ) -> Result<Option<u64>, ReadError> {
-    scan_all(context, from, buckets, &mut |hash, record| match record.workspace == workspace {
-        true => visit(hash, record),
-        false => Ok(()),
+    scan_all(context, from, buckets, &mut |hash, record| {
+        if record.workspace == workspace { visit(hash, record) } else { Ok(()) }
     })
 }
 

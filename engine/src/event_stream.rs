@@ -175,9 +175,10 @@ fn change(
     for decision in &decisions {
         change.merges.extend(events::merge(decision));
         if has_message_types(stream) {
-            let events = match messages::asks_for(stream, "message.") {
-                true => page_messages.take(shard, decision)?,
-                false => Vec::new(),
+            let events = if messages::asks_for(stream, "message.") {
+                page_messages.take(shard, decision)?
+            } else {
+                Vec::new()
             };
             change.events.extend(messages::selected(stream, decision, &events));
         }

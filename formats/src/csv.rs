@@ -109,9 +109,10 @@ impl CsvRows {
     }
 
     pub fn skip_row(&mut self) -> Result<bool, String> {
-        match self.columns.stages.is_empty() {
-            true => self.advance(),
-            false => self.next_row().map(|row| row.is_some()),
+        if self.columns.stages.is_empty() {
+            self.advance()
+        } else {
+            self.next_row().map(|row| row.is_some())
         }
     }
 

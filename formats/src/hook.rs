@@ -199,9 +199,10 @@ impl Items {
 
     /// The ID for the next event if it has none of its own.
     fn fallback_id(&self, request_id: &str) -> String {
-        match self.is_batch {
-            true => format!("{request_id}:{}", self.items.len()),
-            false => request_id.to_owned(),
+        if self.is_batch {
+            format!("{request_id}:{}", self.items.len())
+        } else {
+            request_id.to_owned()
         }
     }
 }

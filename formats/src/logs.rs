@@ -166,9 +166,12 @@ impl LogRows {
     fn signal(&mut self, event: &Event, made: String) -> Result<Signal, RowError> {
         let mapping = &self.mapping;
         // Path reports set `keep_types` and compare names verbatim, so their names are not trimmed or normalised.
-        let exact = |key: &str| match mapping.keep_types {
-            true => filled(event, key).map(Cow::Borrowed),
-            false => name(event, key),
+        let exact = |key: &str| {
+            if mapping.keep_types {
+                filled(event, key).map(Cow::Borrowed)
+            } else {
+                name(event, key)
+            }
         };
         let id = match &mapping.id {
             Some(key) => match (name(event, key)?, event.get(key::CASE), &self.events) {

@@ -111,9 +111,10 @@ fn decode(
 /// # Errors
 /// The file cannot be read, is not text, or is larger than 16 MiB. A pipe or compressed file is read only up to that limit.
 pub fn read_text(path: &Path) -> io::Result<String> {
-    let raw = match path.as_os_str() == "-" {
-        true => read_whole(io::stdin(), None)?,
-        false => open_file(path).and_then(|(file, size)| read_whole(file, size))?,
+    let raw = if path.as_os_str() == "-" {
+        read_whole(io::stdin(), None)?
+    } else {
+        open_file(path).and_then(|(file, size)| read_whole(file, size))?
     };
     let options = Options { max_bytes: Some(TEXT_BYTES), ..Options::default() };
     let mut bytes = read_whole(from_bytes(raw.into(), Some(UTF_8), &options)?.reader, None)?;

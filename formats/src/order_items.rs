@@ -79,12 +79,13 @@ impl OrderItems {
         };
         // Suggest the order number as the ID only if each order has one event. Otherwise, later events such as its delivery
         // would be dropped as duplicates.
-        let advice = match self.orders.len() == self.events.len() {
-            true => format!(
+        let advice = if self.orders.len() == self.events.len() {
+            format!(
                 "rows that have already been imported would count again under another ID, but to count only the first \
                  row of each new order, use --id '{column}'"
-            ),
-            false => "to count each event once, remove the further rows".to_owned(),
+            )
+        } else {
+            "to count each event once, remove the further rows".to_owned()
         };
         Some(format!(
             "the file seems to have a row per order item, and every row counts as an event: {rows} the customer, type, \

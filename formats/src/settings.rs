@@ -122,10 +122,7 @@ impl ReadSettings {
             )
         });
         // Parse the original text if no keys were removed, because errors from a `toml::Table` have no line numbers.
-        let file = match table.len() == keys {
-            true => toml::from_str(text),
-            false => table.try_into(),
-        };
+        let file = if table.len() == keys { toml::from_str(text) } else { table.try_into() };
         let settings = ReadSettings {
             sheet,
             stage_columns,

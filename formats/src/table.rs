@@ -126,11 +126,10 @@ impl Preamble {
                 return Ok(());
             }
         }
-        match self.rows.is_empty() {
-            true => Err(io::Error::other(
-                "its first row is longer than 2 MiB; check for an unclosed quote",
-            )),
-            false => Ok(()),
+        if self.rows.is_empty() {
+            Err(io::Error::other("its first row is longer than 2 MiB; check for an unclosed quote"))
+        } else {
+            Ok(())
         }
     }
 }

@@ -79,17 +79,14 @@ impl IdColumn {
         if let Some((number, is_exact)) = floating(text)
             && !self.warned[usize::from(!is_exact)].replace(true)
         {
-            notes.add(&match is_exact {
-                true => format!(
+            notes.add(&if is_exact { format!(
                     "in column {heading:?}, IDs such as {text} are kept as written, and do not match {number}; to read \
                      them as whole numbers, unless they have already been imported as written, write the column's \
                      name as '{heading}:number'"
-                ),
-                false => format!(
+                ) } else { format!(
                     "in column {heading:?}, IDs such as {text} are floating-point numbers that may have lost digits, so \
                      different IDs can look the same; export the column as text"
-                ),
-            });
+                ) });
         }
         Ok(text.to_owned())
     }

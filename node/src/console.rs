@@ -47,10 +47,7 @@ fn status(path: &str) -> StatusCode {
 }
 
 fn send(status: StatusCode, file: &File, headers: &HeaderMap) -> Response {
-    let keep = match file.is_hashed() {
-        true => "public, max-age=31536000, immutable",
-        false => "no-cache",
-    };
+    let keep = if file.is_hashed() { "public, max-age=31536000, immutable" } else { "no-cache" };
     let about = [
         (header::CONTENT_TYPE, file.kind),
         (header::CACHE_CONTROL, keep),

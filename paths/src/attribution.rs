@@ -166,10 +166,7 @@ impl Touches {
         }
         let total: f64 = self.paths.iter().map(amount).sum();
         let effects: f64 = chain.effects.iter().sum();
-        let part = |effect: &f64| match effects > 0.0 {
-            true => total * effect / effects,
-            false => 0.0,
-        };
+        let part = |effect: &f64| if effects > 0.0 { total * effect / effects } else { 0.0 };
         let parts: Vec<f64> = chain.effects.iter().map(part).collect();
         models.insert(MARKOV.to_owned(), self.named(&parts));
         models
@@ -234,9 +231,10 @@ fn decimal(value: f64) -> f64 {
 
 /// Writes a sum of counts as an integer if it is whole. A table of paths may have fractional counts.
 pub(crate) fn serialize_count<S: Serializer>(count: &f64, to: S) -> Result<S::Ok, S::Error> {
-    match count.fract() == 0.0 && *count < 2_f64.powi(53) {
-        true => to.serialize_u64(*count as u64),
-        false => to.serialize_f64(decimal(*count)),
+    if count.fract() == 0.0 && *count < 2_f64.powi(53) {
+        to.serialize_u64(*count as u64)
+    } else {
+        to.serialize_f64(decimal(*count))
     }
 }
 

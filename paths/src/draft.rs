@@ -251,9 +251,10 @@ fn names<'a>(activities: &[&'a str]) -> BTreeMap<&'a str, String> {
         let last = activity.rsplit('.').next().unwrap_or(activity);
         let plain = last.to_lowercase().replace(|c: char| !c.is_ascii_alphanumeric(), "_");
         let plain = plain.trim_matches('_');
-        let begin = match plain.starts_with(|c: char| c.is_ascii_lowercase()) {
-            true => plain.to_owned(),
-            false => format!("s_{plain}"),
+        let begin = if plain.starts_with(|c: char| c.is_ascii_lowercase()) {
+            plain.to_owned()
+        } else {
+            format!("s_{plain}")
         };
         let numbered = |number: usize| match number {
             1 => begin.chars().take(NAME).collect(),

@@ -206,9 +206,10 @@ pub(crate) fn conditions(
 /// # Errors
 /// There are too many conditions.
 pub(crate) fn check_size(filters: &[Filter]) -> Result<(), ReportError> {
-    match filters.iter().flat_map(Filter::parts).count() > MOST {
-        true => Err(ReportError::Filter("there are more than 1,000 conditions")),
-        false => Ok(()),
+    if filters.iter().flat_map(Filter::parts).count() > MOST {
+        Err(ReportError::Filter("there are more than 1,000 conditions"))
+    } else {
+        Ok(())
     }
 }
 

@@ -208,9 +208,10 @@ impl Request {
         let parts = Parts::new(log, query);
         let mut reports = Map::new();
         for name in names {
-            let report = match *name == key::WARNINGS.name() {
-                true => Some(key::WARNINGS.to_json(&warnings::report(&parts, names, self.all)?)),
-                false => one(name, parts.scope(name)?)?,
+            let report = if *name == key::WARNINGS.name() {
+                Some(key::WARNINGS.to_json(&warnings::report(&parts, names, self.all)?))
+            } else {
+                one(name, parts.scope(name)?)?
             };
             let name = (*name).to_owned();
             match report {
@@ -223,9 +224,10 @@ impl Request {
     }
 
     fn answer(&self, reports: Map<String, Value>) -> Value {
-        match self.is_single {
-            true => reports.into_values().next().unwrap_or_default(),
-            false => Value::Object(reports),
+        if self.is_single {
+            reports.into_values().next().unwrap_or_default()
+        } else {
+            Value::Object(reports)
         }
     }
 }

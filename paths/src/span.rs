@@ -32,9 +32,10 @@ impl Moment {
     pub fn resolve(self, zone: &TimeZone) -> i64 {
         let time = match self {
             Moment::Exact(time) => time,
-            Moment::Local(local) => zone.to_timestamp(local).unwrap_or(match local.year() < 0 {
-                true => Timestamp::MIN,
-                false => Timestamp::MAX,
+            Moment::Local(local) => zone.to_timestamp(local).unwrap_or(if local.year() < 0 {
+                Timestamp::MIN
+            } else {
+                Timestamp::MAX
             }),
         };
         time.as_microsecond()

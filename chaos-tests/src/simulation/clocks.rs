@@ -100,10 +100,8 @@ impl Simulation {
         let size = 1_000 * JUMPS[self.dice.below(JUMPS.len() as u64) as usize];
         let longest = [2_000_000, 30_000_000][self.dice.below(2) as usize];
         let until = self.now + self.dice.below(longest);
-        let (size, fault) = match self.dice.once_in(2) {
-            true => (size, "clock ahead"),
-            false => (-size, "clock behind"),
-        };
+        let (size, fault) =
+            if self.dice.once_in(2) { (size, "clock ahead") } else { (-size, "clock behind") };
         // A node that has lost its disk no longer exists.
         if let Some(node) = self.nodes.get(&id) {
             *node.clocks.jump.lock() = (size, until);

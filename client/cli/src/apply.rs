@@ -91,9 +91,10 @@ pub(super) async fn run(
             let why = format!(
                 "cannot record what was applied: {error}; run the command again, so that later runs detect drift correctly"
             );
-            match args.on_drift.is_some() && failure.is_none() {
-                true => failure = Some(CliError::new(Exit::Unknown, why)),
-                false => plan.problems.push(Problem::warning("", why)),
+            if args.on_drift.is_some() && failure.is_none() {
+                failure = Some(CliError::new(Exit::Unknown, why));
+            } else {
+                plan.problems.push(Problem::warning("", why))
             }
         }
         report::problems(root, &plan.problems[told..], output);

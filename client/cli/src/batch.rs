@@ -271,9 +271,10 @@ pub(crate) async fn started(
     output: &mut Output,
 ) -> Result<Exit, CliError> {
     let number = batch.number;
-    output.talk(match is_duplicate {
-        true => format!("batch {number} had already been started with this id"),
-        false => format!("started batch {number}"),
+    output.talk(if is_duplicate {
+        format!("batch {number} had already been started with this id")
+    } else {
+        format!("started batch {number}")
     });
     if should_wait {
         return wait(client, number, output).await;
@@ -284,10 +285,7 @@ pub(crate) async fn started(
 
 /// A progress bar, which is hidden unless the output is a terminal.
 pub(crate) fn progress_bar(output: &Output) -> ProgressBar {
-    let bar = match output.terminal() {
-        true => ProgressBar::new(0),
-        false => ProgressBar::hidden(),
-    };
+    let bar = if output.terminal() { ProgressBar::new(0) } else { ProgressBar::hidden() };
     if let Ok(style) = ProgressStyle::with_template("[{bar:30}] {human_pos}/{human_len} {msg}") {
         bar.set_style(style);
     }

@@ -149,9 +149,10 @@ pub(super) async fn run(
             let dashboards = client.dashboards().await.map_err(CliError::reading)?;
             let found = dashboards.iter().find(|one| one.name == args.name);
             let found = found.ok_or_else(|| missing(&args.name))?;
-            match output.json() {
-                true => output.value(&print::dashboard_json(found)),
-                false => output.data(found.text.trim_end()),
+            if output.json() {
+                output.value(&print::dashboard_json(found))
+            } else {
+                output.data(found.text.trim_end())
             }
         }
         DashboardCommand::Put(args) => {
@@ -159,9 +160,10 @@ pub(super) async fn run(
             let saved = client.put_dashboard(&text, None, args.actor.name()).await;
             let saved = saved.map_err(|e| in_file(&args.file, &e).unwrap_or_else(|| e.into()))?;
             let dashboard = saved.dashboard.unwrap_or_default();
-            match output.json() {
-                true => output.value(&print::dashboard_json(&dashboard)),
-                false => output.talk(format_args!("dashboard {} saved", dashboard.name)),
+            if output.json() {
+                output.value(&print::dashboard_json(&dashboard))
+            } else {
+                output.talk(format_args!("dashboard {} saved", dashboard.name))
             }
             email::warn(&saved.warnings, output);
         }
@@ -250,8 +252,5 @@ fn in_file(file: &Path, error: &Error) -> Option<CliError> {
 fn read(file: &Path) -> Result<String, CliError> {
     let failed = |why: String| CliError::no(format!("{}: {why}", file.display()));
     let text = sojourn_formats::read_text(file).map_err(|error| failed(error.to_string()))?;
-    match text.trim().is_empty() {
-        true => Err(failed("the file is empty".to_owned())),
-        false => Ok(text),
-    }
+    if text.trim().is_empty() { Err(failed("the file is empty".to_owned())) } else { Ok(text) }
 }

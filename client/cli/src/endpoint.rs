@@ -222,9 +222,8 @@ pub(super) fn operations_table(operations: &[v1::EndpointOperation]) -> Table {
     let mut table =
         Table::new(&["operation", "inputs", "description"].map(|name| (name, Align::Left)));
     for operation in operations {
-        let inputs = operation.inputs.iter().map(|input| match input.optional {
-            true => format!("[{}]", input.name),
-            false => input.name.clone(),
+        let inputs = operation.inputs.iter().map(|input| {
+            if input.optional { format!("[{}]", input.name) } else { input.name.clone() }
         });
         let inputs = inputs.collect::<Vec<_>>().join(" ");
         table.row([operation.name.clone(), inputs, operation.description.clone()]);

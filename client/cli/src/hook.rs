@@ -146,17 +146,19 @@ pub(super) async fn run(
         HookCommand::Discard(args) => {
             let discarded = client.discard_hook_events(&args.name, args.actor.name());
             let discarded = discarded.await?;
-            match output.json() {
-                true => output.value(&json!({ "discarded": discarded })),
-                false => output.talk(format_args!("{discarded} discarded")),
+            if output.json() {
+                output.value(&json!({ "discarded": discarded }))
+            } else {
+                output.talk(format_args!("{discarded} discarded"))
             }
         }
         HookCommand::Renew(args) => {
             let renewed = client.renew_hook(&args.name, args.now, args.actor.name());
             let renewed = renewed.await?;
-            let (field, noun) = match renewed.contains("://") {
-                true => ("address", "address"),
-                false => ("write_key", "write key"),
+            let (field, noun) = if renewed.contains("://") {
+                ("address", "address")
+            } else {
+                ("write_key", "write key")
             };
             if output.json() {
                 output.value(&json!({ field: renewed }));
@@ -273,9 +275,10 @@ fn print(found: &GetHookResponse, output: &mut Output) {
     if !found.write_key.is_empty() {
         output.data(&found.write_key);
     }
-    let mapping = match hook.document.is_empty() {
-        true => format!("{} of {}", kind(&hook), customer(&hook)),
-        false => "mapped by a document, which --document prints".to_owned(),
+    let mapping = if hook.document.is_empty() {
+        format!("{} of {}", kind(&hook), customer(&hook))
+    } else {
+        "mapped by a document, which --document prints".to_owned()
     };
     output.talk(format_args!("{mapping}; accepted from: {}", who(&hook)));
     for warning in &found.warnings {

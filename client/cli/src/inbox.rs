@@ -111,10 +111,7 @@ fn table(messages: Vec<InboxMessage>) -> Table {
             Some(request) => (request.to.clone(), summary(request)),
             None => (email.to, email.subject),
         };
-        let journey = match message.test {
-            true => "(test)".to_owned(),
-            false => message.journey,
-        };
+        let journey = if message.test { "(test)".to_owned() } else { message.journey };
         let received = show::time(Some(message.received_at));
         table.row([message.id, received, to, journey, subject]);
     }

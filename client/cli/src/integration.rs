@@ -102,9 +102,10 @@ pub(super) async fn run(
             if !client.delete_integration(&name, by.name()).await? {
                 return Err(CliError::no(format!("there is no integration {name}")));
             }
-            match output.json() {
-                true => output.value(&serde_json::json!({ "name": name, "removed": true })),
-                false => output.talk(format_args!("integration {name} removed")),
+            if output.json() {
+                output.value(&serde_json::json!({ "name": name, "removed": true }))
+            } else {
+                output.talk(format_args!("integration {name} removed"))
             }
         }
     }
@@ -171,9 +172,10 @@ async fn show(client: &Client, name: &str, output: &mut Output) -> Result<(), Cl
     let integrations = client.integrations().await.map_err(CliError::reading)?;
     if let Some(integration) = integrations.into_iter().find(|one| one.name == name) {
         warn_if_outdated(&integration, output);
-        match output.json() {
-            true => output.value(&integration_json(&integration)),
-            false => describe(&integration, output),
+        if output.json() {
+            output.value(&integration_json(&integration))
+        } else {
+            describe(&integration, output)
         }
         return Ok(());
     }
@@ -184,10 +186,10 @@ async fn show(client: &Client, name: &str, output: &mut Output) -> Result<(), Cl
         ))
     })?;
     let unconnected = v1::Integration { preset: Some(preset), ..Default::default() };
-    match output.json() {
-        true => output
-            .value(&serde_json::json!({ "preset": unconnected.preset.as_ref().map(preset_json) })),
-        false => describe(&unconnected, output),
+    if output.json() {
+        output.value(&serde_json::json!({ "preset": unconnected.preset.as_ref().map(preset_json) }))
+    } else {
+        describe(&unconnected, output)
     }
     Ok(())
 }

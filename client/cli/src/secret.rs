@@ -57,10 +57,7 @@ pub struct ScopeArgs {
 
 impl ScopeArgs {
     fn scope(&self) -> SecretScope {
-        match self.cluster {
-            true => SecretScope::Cluster,
-            false => SecretScope::Workspace,
-        }
+        if self.cluster { SecretScope::Cluster } else { SecretScope::Workspace }
     }
 }
 

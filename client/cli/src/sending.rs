@@ -70,10 +70,7 @@ pub struct DiscardArgs {
 
 impl ScopeArgs {
     fn get(&self) -> SendingScope {
-        match self.cluster {
-            true => SendingScope::Cluster,
-            false => SendingScope::Workspace,
-        }
+        if self.cluster { SendingScope::Cluster } else { SendingScope::Workspace }
     }
 
     /// Finds the pause that was set on this scope itself. For a workspace, this ignores a cluster-wide pause.
@@ -138,9 +135,10 @@ async fn discard(client: &Client, args: &DiscardArgs, output: &mut Output) -> Re
     let mut before = client.sending_status(scope.get(), !args.yes).await?;
     before.waiting.retain(|row| journey.is_none_or(|name| row.journey == name));
     let pause = scope.pause(&before).ok_or_else(|| {
-        CliError::no(match scope.cluster {
-            true => "the cluster is not paused; run `sojourn sending pause --cluster` first",
-            false => "the workspace has no pause of its own; run `sojourn sending pause` first",
+        CliError::no(if scope.cluster {
+            "the cluster is not paused; run `sojourn sending pause --cluster` first"
+        } else {
+            "the workspace has no pause of its own; run `sojourn sending pause` first"
         })
     })?;
     let question = format!("Permanently discard {}?", waiting(&before));
@@ -220,9 +218,8 @@ fn describe(pause: &SendingPause) -> String {
     if pause.holds_timers {
         text += "\n  timers: held until `sojourn cluster release`";
     }
-    let discarded = pause.discard.as_ref().map(|discard| match discard.finished {
-        true => show::count(discard.discarded),
-        false => "in progress".to_owned(),
+    let discarded = pause.discard.as_ref().map(|discard| {
+        if discard.finished { show::count(discard.discarded) } else { "in progress".to_owned() }
     });
     for (name, value) in [
         ("by", &pause.actor),

@@ -215,10 +215,7 @@ fn describe(info: &EventStreamInfo, output: &mut Output) {
         [] => "all".to_owned(),
         names => names.join(", "),
     };
-    let imported = match stream.include_imported {
-        true => "included",
-        false => "left out",
-    };
+    let imported = if stream.include_imported { "included" } else { "left out" };
     let erased = (info.erased > 0).then(|| {
         let count = show::count(info.erased);
         format!("{count} not sent, because their customers were erased")

@@ -340,9 +340,10 @@ async fn export(client: &Client, output: &mut Output) -> Result<Exit, CliError> 
             columns = CSV_COLUMNS.len() - usize::from(!page.has_topics);
             lines.extend((!output.json()).then(|| CSV_COLUMNS[..columns].join(",")));
         }
-        lines.extend(page.suppressions.iter().map(|entry| match output.json() {
-            true => json::suppression(entry).to_string(),
-            false => {
+        lines.extend(page.suppressions.iter().map(|entry| {
+            if output.json() {
+                json::suppression(entry).to_string()
+            } else {
                 let at = json::time(Some(entry.at));
                 let cells = [
                     &entry.address,

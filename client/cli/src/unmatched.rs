@@ -51,9 +51,10 @@ pub(super) async fn run(
     let mut no_match = Vec::new();
     let (filter, client) = (&filter, &client);
     let fetch = |token: String| async move {
-        match narrowed {
-            true => client.unmatched_page(filter, &token).await,
-            false => client.nothing_at_all_page(filter, &token).await,
+        if narrowed {
+            client.unmatched_page(filter, &token).await
+        } else {
+            client.nothing_at_all_page(filter, &token).await
         }
     };
     let mut pager = Pager::reading();

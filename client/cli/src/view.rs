@@ -75,13 +75,12 @@ pub(super) async fn run(
             }
         }
         ViewCommand::Put(args) => {
-            let expected = match args.replace {
-                true => {
-                    let views = client.views().await.map_err(CliError::reading)?;
-                    let known = views.iter().find(|view| view.name == args.name);
-                    known.map_or(0, |view| view.revision)
-                }
-                false => 0,
+            let expected = if args.replace {
+                let views = client.views().await.map_err(CliError::reading)?;
+                let known = views.iter().find(|view| view.name == args.name);
+                known.map_or(0, |view| view.revision)
+            } else {
+                0
             };
             let by = args.actor.name();
             let saved = client.put_view(&args.name, &args.address, expected, by);

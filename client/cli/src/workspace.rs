@@ -221,9 +221,10 @@ pub(super) async fn run(
                 ..args.settings.change(Workspace::default())
             };
             let created = client.create_workspace(&args.name, settings, args.actor.name());
-            let result = match args.sandbox {
-                true => "created as a sandbox: `sojourn inbox list` shows what it would have sent",
-                false => "created",
+            let result = if args.sandbox {
+                "created as a sandbox: `sojourn inbox list` shows what it would have sent"
+            } else {
+                "created"
             };
             print::changed(&created.await?, result, output);
         }

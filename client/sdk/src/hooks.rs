@@ -67,10 +67,7 @@ impl Client {
         };
         let answer = self.call_once(rpc::hooks::Renew, request);
         let renewed = answer.await?;
-        Ok(match renewed.write_key.is_empty() {
-            true => renewed.address,
-            false => renewed.write_key,
-        })
+        Ok(if renewed.write_key.is_empty() { renewed.address } else { renewed.write_key })
     }
 
     /// Returns the signals that a request would produce, without sending them. The hook need not have been saved.

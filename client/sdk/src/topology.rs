@@ -54,10 +54,8 @@ impl View {
     fn with_reach(wire: &v1::Topology, reach: Reach) -> View {
         let tls = wire.tls || reach == Reach::Tls;
         let usable = |node: &v1::NodeInfo| {
-            let address: Address = match tls {
-                true => format!("https://{}", node.grpc).into(),
-                false => address(&node.grpc),
-            };
+            let address: Address =
+                if tls { format!("https://{}", node.grpc).into() } else { address(&node.grpc) };
             // A node that advertises an invalid address is reached through the others.
             let is_valid = matches!(Target::parse(&address), Ok(Target::Plain(_) | Target::Tls(_)));
             (is_valid && reach != Reach::Socket).then_some((node.id, address))

@@ -195,10 +195,7 @@ impl Client {
         // With a replica unavailable, the comparison would only run into its deadline.
         let available = status.nodes.iter().all(|node| node.reachable)
             && status.shards.iter().all(|shard| shard.owner != 0);
-        let verified = match available {
-            true => Some(self.cluster_verify(&[]).await?),
-            false => None,
-        };
+        let verified = if available { Some(self.cluster_verify(&[]).await?) } else { None };
         Ok(report(&status, verified.as_ref()))
     }
 

@@ -18,15 +18,13 @@ fn public() -> Option<PathBuf> {
 
 fn expected(folder: &Path, name: &str) -> (PathBuf, Value) {
     let plain = folder.join(format!("{name}.json"));
-    let path = match plain.is_file() {
-        true => plain,
-        false => folder.join(format!("{name}.json.gz")),
-    };
+    let path = if plain.is_file() { plain } else { folder.join(format!("{name}.json.gz")) };
     let bytes = std::fs::read(&path).expect("the expected reports are there");
     let mut text = String::new();
-    match bytes.starts_with(&[0x1f, 0x8b]) {
-        true => flate2::read::GzDecoder::new(&bytes[..]).read_to_string(&mut text),
-        false => (&bytes[..]).read_to_string(&mut text),
+    if bytes.starts_with(&[0x1f, 0x8b]) {
+        flate2::read::GzDecoder::new(&bytes[..]).read_to_string(&mut text)
+    } else {
+        (&bytes[..]).read_to_string(&mut text)
     }
     .expect("it is text");
     (path, json(&text))

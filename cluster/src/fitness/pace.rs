@@ -40,10 +40,8 @@ pub(super) struct Verdict {
 
 impl Verdict {
     fn observe(&mut self, holds: bool) {
-        self.against = match holds == self.holds {
-            true => self.against.saturating_sub(1),
-            false => self.against + 1,
-        };
+        self.against =
+            if holds == self.holds { self.against.saturating_sub(1) } else { self.against + 1 };
         if self.against == ROUNDS {
             *self = Verdict { holds, against: 0 };
         }

@@ -172,9 +172,12 @@ impl GroupInner {
     pub(super) fn unconfirmed_for(&self) -> Option<Duration> {
         let members = self.raft.metrics().borrow().membership_config.clone();
         let (contact, now) = (self.contact.lock(), Instant::now());
-        let confirmed = |voter: &NodeId| match *voter == self.settings.node {
-            true => Some(now),
-            false => contact.confirmed.get(voter).copied(),
+        let confirmed = |voter: &NodeId| {
+            if *voter == self.settings.node {
+                Some(now)
+            } else {
+                contact.confirmed.get(voter).copied()
+            }
         };
         let mut oldest = now;
         for voters in members.membership().get_joint_config() {

@@ -114,9 +114,10 @@ impl GroupInner {
             return;
         }
         let leader = silence.vote.leader_id;
-        let reply = match leader.term == 0 || leader.node_id == self.settings.node {
-            true => RollCallReply::Absent,
-            false => self.call(leader.node_id).await,
+        let reply = if leader.term == 0 || leader.node_id == self.settings.node {
+            RollCallReply::Absent
+        } else {
+            self.call(leader.node_id).await
         };
         self.contact.lock().silence.weigh(&reply);
     }

@@ -176,10 +176,7 @@ impl Group {
         let is_one_way = inner.settings.assessment.lock().is_not_called_by(node);
         let silent = members.voters.len() > TWO_DECIDE || is_one_way;
         let _handing_over = HandingOver { inner, silent };
-        let silence = match silent {
-            true => SILENT_FOR,
-            false => Duration::ZERO,
-        };
+        let silence = if silent { SILENT_FOR } else { Duration::ZERO };
         let deadline =
             deadline.min(Instant::now() + CLOSED_WITHIN + silence + inner.time_for_writes(node));
         let mut why = "the node does not have every entry yet".to_owned();

@@ -32,10 +32,8 @@ fn released_changes() -> Vec<(Layout, Vec<PlanNode>, Layout)> {
             let after =
                 Layout::new(1, words.map(|word| word.chars().map(id).collect()).collect()).unwrap();
             let all = (1..=64).map(|id| {
-                let standing = match active.contains(&id) {
-                    true => Standing::Active,
-                    false => Standing::Draining,
-                };
+                let standing =
+                    if active.contains(&id) { Standing::Active } else { Standing::Draining };
                 node(id, &zones[id as usize % zones.len()..][..1], standing)
             });
             changes.push((before, all.collect(), after.clone()));

@@ -182,14 +182,16 @@ fn inquiry_of<'a>(
     audience: Audience,
 ) -> Result<Inquiry<'a>, String> {
     let options = defined.options.clone();
-    let reader = match action.kind.goes_to(Destination::Relay) {
-        true => Reader::of(defined, customer, &action.to),
-        false => Reader::Customer,
+    let reader = if action.kind.goes_to(Destination::Relay) {
+        Reader::of(defined, customer, &action.to)
+    } else {
+        Reader::Customer
     };
     let recipients = recipients::addresses(view, workspace, customer, action)?;
-    let is_someone_else = |to: &&String| match action.kind.goes_to(Destination::Relay) {
-        true => reader == Reader::Other,
-        false => {
+    let is_someone_else = |to: &&String| {
+        if action.kind.goes_to(Destination::Relay) {
+            reader == Reader::Other
+        } else {
             to.contains('@') && customer.address(EMAIL).is_some() && !is_own_address(to, customer)
         }
     };
@@ -217,9 +219,10 @@ async fn admit_with(
     }
     let limited = matches!(audience, Audience::Customer | Audience::Record);
     // Reading history is the slow part, so it comes before the checks that must be fresh.
-    let sent = match limited {
-        true => context.contacts.history(context, attempt).await.map_err(|why| postpone(&why))?,
-        false => Default::default(),
+    let sent = if limited {
+        context.contacts.history(context, attempt).await.map_err(|why| postpone(&why))?
+    } else {
+        Default::default()
     };
     check_resend(attempt, &customer).await?;
     if must_confirm(&customer, audience) {

@@ -73,10 +73,7 @@ impl<T> Lanes<T> {
     pub fn pop_front(&mut self) -> Option<T> {
         let lane = self.next_lane()?;
         self.streaks[..lane].fill(0);
-        self.streaks[lane] = match self.is_lowest(lane) {
-            true => 0,
-            false => self.streaks[lane] + 1,
-        };
+        self.streaks[lane] = if self.is_lowest(lane) { 0 } else { self.streaks[lane] + 1 };
         self.lanes[lane].pop_front()
     }
 

@@ -25,10 +25,7 @@ impl ActionContext {
 
     /// The relay for a workspace's email. A sandbox's relay collects email instead of sending it.
     pub fn relay_for(&self, workspace: &str) -> Option<Arc<Relay>> {
-        match self.is_sandbox(workspace) {
-            true => Some(self.relays.sandbox()),
-            false => self.relays.real(),
-        }
+        if self.is_sandbox(workspace) { Some(self.relays.sandbox()) } else { self.relays.real() }
     }
 
     /// Captures a request that a sandbox would have made outside any execution. `key` identifies the request.

@@ -289,9 +289,10 @@ impl Scheduler {
     fn changed(&mut self, hash: u64, due: Option<Time>) {
         self.lag.changed(hash, due, &self.context);
         // Examine the customer now if they have open work or a postponed message, because the change may have made it obsolete.
-        let due = match self.board.has(hash) || self.postponed.contains(&hash) {
-            true => Some(self.context.env.clock.now()),
-            false => due,
+        let due = if self.board.has(hash) || self.postponed.contains(&hash) {
+            Some(self.context.env.clock.now())
+        } else {
+            due
         };
         self.note(hash, due);
     }

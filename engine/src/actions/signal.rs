@@ -66,10 +66,7 @@ pub(super) async fn run(context: &ActionContext, attempt: &Attempt) -> AttemptRe
         return postpone("the customer has just been merged or erased".to_owned());
     };
     let is_own = recipient(attempt).is_ok_and(|to| to == attempt.customer.key);
-    let known_since = match is_own {
-        true => attempt.known_since(),
-        false => sender.execution.started.at,
-    };
+    let known_since = if is_own { attempt.known_since() } else { sender.execution.started.at };
     let mut reply = send(context, attempt, known_since).await;
     if met_erasure(&reply) && !is_own {
         match named_at(attempt).await {
@@ -217,9 +214,10 @@ mod tests {
 
     impl SignalSender for Failing {
         fn send(&self, _: CustomerKey, _: Input) -> BoxFuture<'_, Reply> {
-            Box::pin(std::future::ready(match Instant::now() < self.1 {
-                true => self.0.clone(),
-                false => Reply::Receipt(v1::Receipt::default()),
+            Box::pin(std::future::ready(if Instant::now() < self.1 {
+                self.0.clone()
+            } else {
+                Reply::Receipt(v1::Receipt::default())
             }))
         }
         fn records(&self) -> Arc<dyn Records> {

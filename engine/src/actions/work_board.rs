@@ -65,9 +65,10 @@ impl WorkItem {
             in_row: owed.attempts.saturating_sub(owed.before).saturating_add(1),
             kind: owed.action.kind,
             to: owed.action.to.clone(),
-            times: match owed.action.kind.goes_to(Destination::Person) {
-                true => serde_json::from_slice(&owed.action.body).unwrap_or_default(),
-                false => TaskTimes::default(),
+            times: if owed.action.kind.goes_to(Destination::Person) {
+                serde_json::from_slice(&owed.action.body).unwrap_or_default()
+            } else {
+                TaskTimes::default()
             },
         }
     }

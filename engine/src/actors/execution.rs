@@ -100,9 +100,10 @@ impl Decide {
 
     /// Converts the input for the rules of a single execution.
     fn rules_input(&self) -> Option<decide::Input<'_>> {
-        match self.touched {
-            true => Some(decide::Input::Customer),
-            false => self.input.for_turn().map(turn::Input::for_execution),
+        if self.touched {
+            Some(decide::Input::Customer)
+        } else {
+            self.input.for_turn().map(turn::Input::for_execution)
         }
     }
 }

@@ -198,9 +198,10 @@ fn changed_fields(old: &Principal, new: &Principal) -> Vec<String> {
 fn profiles(principal: Option<&Principal>, place: &str) -> String {
     let grants = principal.into_iter().flat_map(|p| &p.grants);
     let each = grants.filter(|grant| grant.workspace == place).map(|grant| {
-        match grant.permissions.is_empty() {
-            true => grant.profile.clone(),
-            false => format!("{} [{}]", grant.profile, grant.permissions.join(" ")),
+        if grant.permissions.is_empty() {
+            grant.profile.clone()
+        } else {
+            format!("{} [{}]", grant.profile, grant.permissions.join(" "))
         }
     });
     let each: Vec<_> = each.collect();

@@ -131,9 +131,12 @@ impl List {
             let mut entries = page.chunks_exact(entry_bytes(&self.head));
             entries.next_back().is_some_and(is_before)
         });
-        let within = self.pages.get(page).map_or(0, |page| match self.head.compact {
-            true => page.as_chunks::<COMPACT_BYTES>().0.partition_point(|bytes| is_before(bytes)),
-            false => page.as_chunks::<ENTRY_BYTES>().0.partition_point(|bytes| is_before(bytes)),
+        let within = self.pages.get(page).map_or(0, |page| {
+            if self.head.compact {
+                page.as_chunks::<COMPACT_BYTES>().0.partition_point(|bytes| is_before(bytes))
+            } else {
+                page.as_chunks::<ENTRY_BYTES>().0.partition_point(|bytes| is_before(bytes))
+            }
         });
         page * PAGE_ENTRIES + within
     }

@@ -75,9 +75,10 @@ impl<'a> Recipients<'a> {
 
     /// The list's name in notes and error messages.
     pub fn name(self) -> String {
-        match self.is_audience() {
-            true => format!("audience {}", self.audience),
-            false => "the list of recipients".to_owned(),
+        if self.is_audience() {
+            format!("audience {}", self.audience)
+        } else {
+            "the list of recipients".to_owned()
         }
     }
 

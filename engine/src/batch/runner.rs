@@ -168,10 +168,7 @@ async fn send_page(
     // A cancelled batch still sends one full page, because an earlier owner may have sent it without committing the results.
     // Customers no longer apply the command, and only report whether they already have.
     let is_cancelled = batch.state() == BatchState::Cancelling;
-    let times = match is_cancelled {
-        true => vec![Instant::now(); PAGE],
-        false => schedule.next_page(),
-    };
+    let times = if is_cancelled { vec![Instant::now(); PAGE] } else { schedule.next_page() };
     let page: Vec<(Entry, Instant)> = list.entries(list.position()).zip(times).collect();
     let size = page.len();
     let mut sent = futures::stream::iter(page)

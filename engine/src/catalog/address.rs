@@ -15,9 +15,10 @@ const WHATSAPP_DOMAINS: [&str; 2] = ["@c.us", "@s.whatsapp.net"];
 /// The text is not exactly one email address or phone number.
 pub fn normalize(text: &str) -> Result<String, String> {
     let text = text.trim();
-    let address = match text.contains('@') {
-        true => email(text),
-        false => Phone::read(text).map(|phone| phone.to_string()),
+    let address = if text.contains('@') {
+        email(text)
+    } else {
+        Phone::read(text).map(|phone| phone.to_string())
     };
     address.ok_or_else(|| {
         let shown: String = text.chars().take(100).collect();

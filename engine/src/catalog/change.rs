@@ -411,9 +411,10 @@ impl Catalog {
         change: &stored::catalog_change::Change,
     ) -> Vec<v1::AuditRow> {
         let raises_level = matches!(change, stored::catalog_change::Change::Level(_));
-        match self.level.has(Feature::Audit) || raises_level {
-            true => audit::catalog::rows(audit::current().as_deref(), state, change),
-            false => Vec::new(),
+        if self.level.has(Feature::Audit) || raises_level {
+            audit::catalog::rows(audit::current().as_deref(), state, change)
+        } else {
+            Vec::new()
         }
     }
 

@@ -54,9 +54,12 @@ impl CatalogState {
         let Ok(address) = normalize(to) else {
             return Ok(());
         };
-        let is_theirs = |name: &str| match name.is_ascii() {
-            true => name.eq_ignore_ascii_case(&address),
-            false => normalize(name).is_ok_and(|name| name == address),
+        let is_theirs = |name: &str| {
+            if name.is_ascii() {
+                name.eq_ignore_ascii_case(&address)
+            } else {
+                normalize(name).is_ok_and(|name| name == address)
+            }
         };
         let covers = |place: &str| place == EVERYWHERE || place == workspace;
         let (access, hashed) = (&self.access, hash(&address));
@@ -77,11 +80,12 @@ impl CatalogState {
             }
             _ => own_departures().any(|one| covers(&one.workspace)),
         };
-        match has_left {
-            true => Err(format!(
+        if has_left {
+            Err(format!(
                 "{address} is no longer a member of workspace {workspace}; choose another recipient, or invite them again"
-            )),
-            false => Ok(()),
+            ))
+        } else {
+            Ok(())
         }
     }
 }

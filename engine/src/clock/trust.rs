@@ -43,9 +43,10 @@ impl Reading {
 
     /// The steady clock plus `offset`. Returns the system clock's time if that is nearly the same.
     pub fn time(self, offset: i64) -> Time {
-        match is_within(self.offset(), offset, NEGLIGIBLE) {
-            true => self.system,
-            false => Time(offset).plus(self.steady),
+        if is_within(self.offset(), offset, NEGLIGIBLE) {
+            self.system
+        } else {
+            Time(offset).plus(self.steady)
         }
     }
 }

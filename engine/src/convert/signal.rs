@@ -209,9 +209,10 @@ pub fn signal_to(signal: &Signal) -> v1::Signal {
         exact_time: false,
         unless_erased_since: None,
         json: None,
-        history: match signal.history {
-            true => v1::History::More.into(),
-            false => v1::History::Unspecified.into(),
+        history: if signal.history {
+            v1::History::More.into()
+        } else {
+            v1::History::Unspecified.into()
         },
     }
 }

@@ -155,9 +155,12 @@ pub(super) fn add_rows(
     let (request, selection, window) = (page.request, page.selection, page.window);
     let workspace = request.workspace.as_str();
     let is_visits = selection.table() == ExportTable::Visits;
-    let live_row = |e: &Execution| match is_visits {
-        true => rows::visit(selection, workspace, e, VisitEnd::Open),
-        false => rows::execution(selection, workspace, e, request.level),
+    let live_row = |e: &Execution| {
+        if is_visits {
+            rows::visit(selection, workspace, e, VisitEnd::Open)
+        } else {
+            rows::execution(selection, workspace, e, request.level)
+        }
     };
     // Captures the rows of live executions at the end of the exported log range, and returns how
     // many differ from the previous export.

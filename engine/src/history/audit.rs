@@ -122,9 +122,8 @@ impl Store {
         let range = (Bound::Excluded(after), Bound::Excluded(before));
         let mut rows = self.faults.reading(READING, || Ok(self.audit.range(range)))?;
         loop {
-            let next = self.faults.reading(READING, || match oldest_first {
-                true => rows.next().transpose(),
-                false => rows.next_back().transpose(),
+            let next = self.faults.reading(READING, || {
+                if oldest_first { rows.next().transpose() } else { rows.next_back().transpose() }
             })?;
             let Some((_, value)) = next else { break };
             if !visit(self.decode(&value, 0)?) {

@@ -115,9 +115,10 @@ impl Store {
         // Drop earlier expiry decisions entirely. Each holds a copy of the customer's record, and
         // only the latest copy is needed.
         self.rewrite_before(batch, shard, customer, index, |record| {
-            match record.expires_by_age() {
-                true => Ok(None),
-                false => trim.apply(record).map_err(|e| self.damaged(e.to_string())),
+            if record.expires_by_age() {
+                Ok(None)
+            } else {
+                trim.apply(record).map_err(|e| self.damaged(e.to_string()))
             }
         })?;
         self.delete_ended(batch, shard, customer, trim.before)

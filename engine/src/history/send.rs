@@ -192,10 +192,7 @@ impl OutgoingHistory {
             }
             Next::Audit(mut rows) => {
                 let mut records = self.store.next_audit(&mut rows)?;
-                self.next = match records.is_empty() {
-                    true => Next::Mark,
-                    false => Next::Audit(rows),
-                };
+                self.next = if records.is_empty() { Next::Mark } else { Next::Audit(rows) };
                 records.retain(|record| self.is_given(record.index));
                 if !records.is_empty() {
                     self.packing.push(Item::Audit(stored::AuditRecords { records }));

@@ -104,9 +104,10 @@ struct Key {
 
 impl Key {
     fn parse(text: &str) -> Option<Key> {
-        let bytes = match text.len() == 2 * KEY_BYTES {
-            true => hex::decode(text).ok()?,
-            false => BASE64_STANDARD.decode(text).ok()?,
+        let bytes = if text.len() == 2 * KEY_BYTES {
+            hex::decode(text).ok()?
+        } else {
+            BASE64_STANDARD.decode(text).ok()?
         };
         let cipher = LessSafeKey::new(UnboundKey::new(&CHACHA20_POLY1305, &bytes).ok()?);
         let hash = Sha256::digest([b"sojourn secret key".as_slice(), &bytes].concat());

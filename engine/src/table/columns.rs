@@ -65,10 +65,7 @@ impl<'a> Columns<'a> {
         let data = field(signal, 6)?.bytes;
         let read = self.sources.read_fields(data, &mut self.texts);
         read.map_err(unreadable)?;
-        let kind = match self.condition_types.is_empty() {
-            true => "",
-            false => field(signal, 3)?.text()?,
-        };
+        let kind = if self.condition_types.is_empty() { "" } else { field(signal, 3)?.text()? };
         let all = self.condition_types.iter();
         let mut conditions =
             all.filter(|(_, types)| types.iter().any(|pattern| fits(pattern, kind))).peekable();

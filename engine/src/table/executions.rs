@@ -255,9 +255,10 @@ impl Executions {
             if field(event, 1)?.bytes == column.1.as_bytes() {
                 let mut value = Vec::new();
                 put_named(event, &[*column], &mut value)?;
-                let row = match value.is_empty() {
-                    true => Row::Cleared(column.0 as u32),
-                    false => Row::Variable(Values(&value)),
+                let row = if value.is_empty() {
+                    Row::Cleared(column.0 as u32)
+                } else {
+                    Row::Variable(Values(&value))
                 };
                 row.write(&mut self.variables);
             }

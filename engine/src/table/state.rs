@@ -93,9 +93,10 @@ impl States<'_> {
         }
         // A requested attribute shares its name with an identifier. Decode the whole customer, so
         // that `Customer::field` can choose between them.
-        match wants_identifier {
-            true => self.attributes(&customer_from(&mut decode(state)?)?, columns),
-            false => self.values.append(&mut attributes),
+        if wants_identifier {
+            self.attributes(&customer_from(&mut decode(state)?)?, columns)
+        } else {
+            self.values.append(&mut attributes)
         }
         Ok(Some(Record { identifier, name, trace, is_needed: self.finish(start, to) }))
     }

@@ -121,10 +121,7 @@ fn same(
     describe: impl Fn(&CustomerState) -> String,
 ) -> Result<(), String> {
     let [one, other] = both.map(|all| Vec::from_iter(all.iter().map(&describe)));
-    match one == other {
-        true => Ok(()),
-        false => Err(format!("{one:#?}\ndiffers from\n{other:#?}")),
-    }
+    if one == other { Ok(()) } else { Err(format!("{one:#?}\ndiffers from\n{other:#?}")) }
 }
 
 #[test]
@@ -221,9 +218,8 @@ fn live_imported_and_late_signals_give_the_same_results() {
         same([&live, &late], profile)?;
         // Compare executions only for unmerged customers. A merge during an import may keep a
         // different execution, because overdue timers have not fired yet.
-        same([&live, &imported], |record| match record.customer.links.linked.is_empty() {
-            true => periods(record),
-            false => String::new(),
+        same([&live, &imported], |record| {
+            if record.customer.links.linked.is_empty() { periods(record) } else { String::new() }
         })
     });
 }

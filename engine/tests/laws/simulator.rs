@@ -83,9 +83,10 @@ fn same<T: PartialEq + Debug>(
     simulator: T,
     engine: T,
 ) -> Result<(), String> {
-    match simulator == engine {
-        true => Ok(()),
-        false => Err(format!("{what}\nsimulator: {simulator:?}\n   engine: {engine:?}")),
+    if simulator == engine {
+        Ok(())
+    } else {
+        Err(format!("{what}\nsimulator: {simulator:?}\n   engine: {engine:?}"))
     }
 }
 

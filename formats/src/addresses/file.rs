@@ -324,9 +324,12 @@ impl SuppressionFile {
             verdict.refusals(channel).any(|r| r.has_reason() && self.consent.is_reason(r.column));
         let refusals =
             verdict.refusals(channel).filter(|r| !(is_beside_email && r.is_email_bounce()));
-        let reasons = refusals.filter_map(|refusal| match refusal.has_reason() {
-            true => Some(refusal.reason()),
-            false => (!is_explained).then_some(self.default),
+        let reasons = refusals.filter_map(|refusal| {
+            if refusal.has_reason() {
+                Some(refusal.reason())
+            } else {
+                (!is_explained).then_some(self.default)
+            }
         });
         reasons.collect()
     }

@@ -174,9 +174,10 @@ pub(super) fn score(rows: &[Row]) -> (usize, usize) {
 pub(super) fn check_quotes(row: &Row, separator: u8) -> Result<(), String> {
     let later = row.cells.iter().flat_map(|cell| cell.lines().skip(1));
     let mut parts = later.flat_map(|rest| rest.split(char::from(separator)));
-    match parts.any(|part| part.contains(['@', '+']) && is_address(part)) {
-        true => Err(format!("line {} has a quote that is not closed", row.line)),
-        false => Ok(()),
+    if parts.any(|part| part.contains(['@', '+']) && is_address(part)) {
+        Err(format!("line {} has a quote that is not closed", row.line))
+    } else {
+        Ok(())
     }
 }
 

@@ -34,10 +34,7 @@ pub(super) fn first_row(rows: &[Row]) -> Option<usize> {
     };
     // Addresses in rows as wide as the table are data, even if a later cell happens to say "email".
     let is_data = |row: &Row| has_address(row) && row.filled() >= rows[named].filled();
-    match rows[..named].iter().any(is_data) {
-        true => rows.iter().position(is_wide),
-        false => Some(named),
-    }
+    if rows[..named].iter().any(is_data) { rows.iter().position(is_wide) } else { Some(named) }
 }
 
 /// Returns a table's header and first rows, stopping at the first row that cannot be parsed.

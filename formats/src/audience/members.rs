@@ -303,9 +303,8 @@ impl<'a> Converter<'a> {
                 }
             }
         }
-        let object = |entries: Vec<String>| match entries.is_empty() {
-            true => String::new(),
-            false => format!("{{{}}}", entries.join(",")),
+        let object = |entries: Vec<String>| {
+            if entries.is_empty() { String::new() } else { format!("{{{}}}", entries.join(",")) }
         };
         let (attributes, data) = (object(attributes), object(data));
         if attributes.len() + data.len() > SIGNAL_DATA_BYTES {
@@ -336,9 +335,10 @@ impl Field<'_> {
     /// Whether a cell is empty, or has a placeholder that this column reads as empty.
     fn is_empty(&self, cell: &str) -> bool {
         !self.file.table.is_value(cell)
-            || match self.is_identifier() {
-                true => self.file.is_import() && (is_placeholder(cell) || cell == "-"),
-                false => self.column.format() != ColumnFormat::Unspecified && is_missing(cell),
+            || if self.is_identifier() {
+                self.file.is_import() && (is_placeholder(cell) || cell == "-")
+            } else {
+                self.column.format() != ColumnFormat::Unspecified && is_missing(cell)
             }
     }
 

@@ -299,9 +299,10 @@ impl Column {
     pub fn question(&self) -> Option<String> {
         let quote = |sample: &Sample| format!("{} (line {})", shortened(&sample.text), sample.line);
         let values = Vec::from_iter(self.unknown().take(QUOTED).map(quote));
-        let problem = match values.is_empty() {
-            true => self.doubt.clone()?,
-            false => format!("the meaning of {} is not clear", values.join(", ")),
+        let problem = if values.is_empty() {
+            self.doubt.clone()?
+        } else {
+            format!("the meaning of {} is not clear", values.join(", "))
         };
         Some(format!("column {:?} looks like consent, but {problem}", self.name))
     }

@@ -236,10 +236,7 @@ impl Terms {
     }
 
     fn refusal(&self, reason: SuppressionReason) -> Kind {
-        match self.any(&[Term::Reason]) {
-            true => Kind::OptOutDetail(reason),
-            false => Kind::OptOut(reason),
-        }
+        if self.any(&[Term::Reason]) { Kind::OptOutDetail(reason) } else { Kind::OptOut(reason) }
     }
 
     /// Classifies a heading that has an explicit word such as "consent" or "unsubscribed".
@@ -252,9 +249,10 @@ impl Terms {
         let is_doubtful = self.any(&[Not]) && self.any(&[Unknown]);
         if is_in && !is_out && !self.is_negated() && self.any(&[Time, Double, Reason]) {
             // "Email consent at checkout" is not a date.
-            match self.any(&[Unknown]) && !self.ends_with(Time) && !self.any(&[Double]) {
-                true => Kind::Unclear,
-                false => Kind::Secondary,
+            if self.any(&[Unknown]) && !self.ends_with(Time) && !self.any(&[Double]) {
+                Kind::Unclear
+            } else {
+                Kind::Secondary
             }
         } else if (is_out && (is_in || self.any(&[Allow, Deny])))
             || has_other_subject

@@ -106,9 +106,10 @@ impl SignalConsent {
             let name = path.to_string_lossy();
             self.survey_file(settings, &name, &|settings| settings.open(path))?;
         }
-        match files.iter().all(|path| path.is_file()) {
-            true => self.check_answers().map_err(OpenError::Mapping),
-            false => Ok(()),
+        if files.iter().all(|path| path.is_file()) {
+            self.check_answers().map_err(OpenError::Mapping)
+        } else {
+            Ok(())
         }
     }
 

@@ -56,9 +56,10 @@ pub(super) fn walk(
     body: &Value,
     visit: &mut Visit<'_>,
 ) -> Result<(), Unreadable> {
-    match levels.is_empty() {
-        true => visit(Ok(&request.with(EVENT_BUDGET, ITEM, body)), body),
-        false => descend(levels, 0, request, body, &mut [0; LEVELS], visit),
+    if levels.is_empty() {
+        visit(Ok(&request.with(EVENT_BUDGET, ITEM, body)), body)
+    } else {
+        descend(levels, 0, request, body, &mut [0; LEVELS], visit)
     }
 }
 
@@ -96,9 +97,10 @@ fn descend(
         return Err(too_many_events());
     }
     // A single element at the outermost level is usually the whole decoded body, so it gets the larger, per-request budget.
-    let budget = match depth + 1 < levels.len() && depth == 0 && list.len() == 1 {
-        true => REQUEST_BUDGET,
-        false => EVENT_BUDGET,
+    let budget = if depth + 1 < levels.len() && depth == 0 && list.len() == 1 {
+        REQUEST_BUDGET
+    } else {
+        EVENT_BUDGET
     };
     for value in &list {
         let inner = reader.with(budget.clone(), name, value);

@@ -89,10 +89,7 @@ impl Scope {
         };
         let query = request.query_fields()?;
         let query_params = form::joined(&query);
-        let fields = match request.body.is_empty() {
-            true => None,
-            false => request.form_fields()?,
-        };
+        let fields = if request.body.is_empty() { None } else { request.form_fields()? };
         Ok(Scope([
             parse(&request.json()?)?,
             std::str::from_utf8(&request.body)
@@ -202,10 +199,8 @@ impl Definition {
             // The signal has its own budget, so that an expensive mapping cannot prevent opt-outs from being read.
             let (signal, id) = (reader.within(&signal_budget), items.fallback_id(request_id));
             let mut event = selected.and_then(|()| self.event(name, &signal, item, id));
-            let mut opt_outs = match is_ignored {
-                true => Vec::new(),
-                false => Vec::from_iter(self.own_opt_out(reader)),
-            };
+            let mut opt_outs =
+                if is_ignored { Vec::new() } else { Vec::from_iter(self.own_opt_out(reader)) };
             // A list of rules also applies to events that `where` ignores. A single rule does not, because existing
             // documents rely on `where` to restrict it, for example to signed fields.
             for rule in self.suppress.iter().filter(|_| self.has_rule_list || !is_ignored) {
@@ -299,9 +294,10 @@ impl Definition {
                 r#type: kind,
                 time,
                 data: data.into(),
-                attributes: match attributes.is_empty() {
-                    true => Vec::new().into(),
-                    false => Value::Map(attributes).to_json().into(),
+                attributes: if attributes.is_empty() {
+                    Vec::new().into()
+                } else {
+                    Value::Map(attributes).to_json().into()
                 },
                 ..v1::Signal::default()
             },
@@ -432,9 +428,10 @@ impl Definition {
             format!("suppress.reason: expected {known}, {SUBSCRIBED} (in a list of rules) or null, found {word:?}")
         })?;
         let (key, identifiers) = ("suppress.address", self.readable_identifiers(reader));
-        let address = match rule.channel.is_some() && !identifiers.is_empty() {
-            true => reader.text(key, &rule.address).ok().flatten(),
-            false => Some(scalar(key, &reader.required(key, &rule.address)?)?),
+        let address = if rule.channel.is_some() && !identifiers.is_empty() {
+            reader.text(key, &rule.address).ok().flatten()
+        } else {
+            Some(scalar(key, &reader.required(key, &rule.address)?)?)
         };
         let mut times = [&rule.time, &self.time].into_iter();
         let note = signal.text("suppress.note", &rule.note).ok().flatten();

@@ -175,9 +175,10 @@ fn signal(
         },
         identifiers,
         data: data.into(),
-        attributes: match attributes.is_empty() {
-            true => Vec::new().into(),
-            false => Value::Object(attributes).to_string().into(),
+        attributes: if attributes.is_empty() {
+            Vec::new().into()
+        } else {
+            Value::Object(attributes).to_string().into()
         },
         ..v1::Signal::default()
     })

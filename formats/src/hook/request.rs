@@ -116,10 +116,8 @@ impl Request {
 
     /// The content as JSON text: the body, its form fields or, without a body, the query's fields.
     pub(super) fn json(&self) -> Result<Cow<'_, [u8]>, Unreadable> {
-        let fields = match self.body.is_empty() {
-            true => Some(self.query_fields()?),
-            false => self.form_fields()?,
-        };
+        let fields =
+            if self.body.is_empty() { Some(self.query_fields()?) } else { self.form_fields()? };
         Ok(match fields {
             Some(fields) => Cow::Owned(form::nest(fields).to_string().into_bytes()),
             None => Cow::Borrowed(self.body.strip_prefix(b"\xef\xbb\xbf").unwrap_or(&self.body)),

@@ -78,9 +78,10 @@ impl Input {
             Some(size) => Ok(Source::new(file, size, Arc::default())),
             None => Source::copy_of(file),
         };
-        let source = match path.as_os_str() == "-" {
-            true => Source::copy_of(io::stdin()),
-            false => open::open_file(path).and_then(of_file),
+        let source = if path.as_os_str() == "-" {
+            Source::copy_of(io::stdin())
+        } else {
+            open::open_file(path).and_then(of_file)
         };
         Ok(Input::new(source.map_err(|error| error.to_string())?, Options::default()))
     }

@@ -82,10 +82,7 @@ pub(super) fn open(source: Source, unpacker: &mut Unpacker) -> io::Result<Stream
 
 pub(super) fn parts(source: Source, limit: &Limit) -> io::Result<Vec<String>> {
     let (_, names) = index(&source)?;
-    match is_workbook(&names) {
-        true => workbook::sheets(source, limit),
-        false => Ok(data_files(&names)),
-    }
+    if is_workbook(&names) { workbook::sheets(source, limit) } else { Ok(data_files(&names)) }
 }
 
 /// The archive and the names of its entries, in the order of their indexes.

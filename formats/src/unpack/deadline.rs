@@ -25,9 +25,10 @@ impl Deadline {
     }
 
     pub fn check(self) -> io::Result<()> {
-        match self.0.is_some_and(|until| Instant::now() >= until) {
-            true => Err(io::Error::new(io::ErrorKind::TimedOut, ReadTimeout)),
-            false => Ok(()),
+        if self.0.is_some_and(|until| Instant::now() >= until) {
+            Err(io::Error::new(io::ErrorKind::TimedOut, ReadTimeout))
+        } else {
+            Ok(())
         }
     }
 }

@@ -152,9 +152,12 @@ fn text(field: &Field, logical: Option<&LogicalType>) -> String {
         matches!(logical, Some(LogicalType::Timestamp(time)) if !time.is_adjusted_to_u_t_c);
     let at = |count: i64, nanos: i128| Timestamp::from_nanosecond(i128::from(count) * nanos).ok();
     let civil = |count, nanos| at(count, nanos).map(|time| TimeZone::UTC.to_datetime(time));
-    let timestamp = |count, nanos| match is_local {
-        true => civil(count, nanos).map(|local| local.to_string()),
-        false => at(count, nanos).map(|time| time.to_string()),
+    let timestamp = |count, nanos| {
+        if is_local {
+            civil(count, nanos).map(|local| local.to_string())
+        } else {
+            at(count, nanos).map(|time| time.to_string())
+        }
     };
     let clock = |count, nanos| civil(count, nanos).map(|local| local.time().to_string());
     let nanos_in = |unit: &TimeUnit| match unit {

@@ -121,9 +121,10 @@ impl Sheet {
             let (number, column) = cell.pos;
             let lacks_result = cell.value == DataRef::Empty
                 || (uncalculated.contains(&column) && is_zero(&cell.value));
-            let text = match cell.formula.is_some() && lacks_result {
-                true => UNCALCULATED.to_owned(),
-                false => text(&cell.value, is_1904, self.decimal_comma),
+            let text = if cell.formula.is_some() && lacks_result {
+                UNCALCULATED.to_owned()
+            } else {
+                text(&cell.value, is_1904, self.decimal_comma)
             };
             if text.is_empty() {
                 continue;
@@ -155,9 +156,10 @@ impl Sheet {
     }
 
     fn merged_cells(&mut self) -> io::Result<MergedCells> {
-        let ranges = match self.survey.has_merged_cells {
-            true => self.workbook.merge_cells_by_sheet_name(&self.name),
-            false => Ok(Vec::new()),
+        let ranges = if self.survey.has_merged_cells {
+            self.workbook.merge_cells_by_sheet_name(&self.name)
+        } else {
+            Ok(Vec::new())
         };
         let ranges = ranges.map_err(|e| damaged(WHAT, e))?;
         Ok(MergedCells::new(ranges, self.notes.clone()))

@@ -55,10 +55,7 @@ impl Layout {
                 .iter()
                 .for_each(|key| layout.add(key, "")),
         }
-        match layout.columns.is_empty() {
-            true => Err("it is empty".to_owned()),
-            false => Ok(layout),
-        }
+        if layout.columns.is_empty() { Err("it is empty".to_owned()) } else { Ok(layout) }
     }
 
     pub fn name(&self) -> &'static str {

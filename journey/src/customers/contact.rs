@@ -401,16 +401,18 @@ impl Quiet {
         let local = Timestamp::from_microsecond(now.0).ok()?.to_zoned(zone.clone());
         let time = local.time();
         let over_night = self.from > self.to;
-        let quiet = match over_night {
-            true => time >= self.from || time < self.to,
-            false => time >= self.from && time < self.to,
+        let quiet = if over_night {
+            time >= self.from || time < self.to
+        } else {
+            time >= self.from && time < self.to
         };
         if !quiet {
             return None;
         }
-        let day = match over_night && time >= self.from {
-            true => local.date().tomorrow().ok()?,
-            false => local.date(),
+        let day = if over_night && time >= self.from {
+            local.date().tomorrow().ok()?
+        } else {
+            local.date()
         };
         let until = reading::upcoming_instant(day.to_datetime(self.to), zone, now)?;
         let end = Timestamp::from_microsecond(until.0).ok()?;

@@ -78,9 +78,10 @@ impl Phone {
         let letters = text.chars().filter(|c| c.is_alphabetic()).count();
         let is_rounded = text.contains(['.', '+']) && letters == 1 && text.parse::<f64>().is_ok();
         // A base64 token can start with a plus sign too, but is mostly letters.
-        let is_dialled = match after_scheme(text).unwrap_or(text).starts_with('+') {
-            true => digits > letters || text.contains([' ', '-']),
-            false => letters == 0 && digits > *DIALLED_DIGITS.end() && text.contains(' '),
+        let is_dialled = if after_scheme(text).unwrap_or(text).starts_with('+') {
+            digits > letters || text.contains([' ', '-'])
+        } else {
+            letters == 0 && digits > *DIALLED_DIGITS.end() && text.contains(' ')
         };
         is_rounded || (is_dialled && digits + letters >= *INTERNATIONAL_DIGITS.start())
     }
@@ -99,10 +100,7 @@ fn after_scheme(text: &str) -> Option<&str> {
     let (scheme, rest) = text.split_once(':')?;
     let is_known = SCHEMES.iter().any(|s| s.eq_ignore_ascii_case(scheme));
     let is_channel = rest.starts_with('+') && scheme.bytes().all(|b| b.is_ascii_alphabetic());
-    let number = match is_known || is_channel {
-        true => rest,
-        false => rest.strip_prefix("//wa.me/")?,
-    };
+    let number = if is_known || is_channel { rest } else { rest.strip_prefix("//wa.me/")? };
     number.trim_start().split('?').next()
 }
 

@@ -100,9 +100,6 @@ impl Rules {
             Rules::Earlier => date::in_digits(value, zone).ok_or(Unreadable::NotADate)?,
             Rules::Current => date(value, zone)?,
         };
-        match read.is_placeholder() {
-            true => Err(Unreadable::NotADate),
-            false => Ok(read),
-        }
+        if read.is_placeholder() { Err(Unreadable::NotADate) } else { Ok(read) }
     }
 }

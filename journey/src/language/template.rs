@@ -326,9 +326,10 @@ fn complete(
     budget: &Budget,
 ) -> Result<Vec<Fragment>, Miss> {
     let rendered = program.render(base, scope, &[], budget).map_err(Miss::Error)?;
-    match rendered.missing.is_empty() {
-        true => Ok(rendered.fragments),
-        false => Err(Miss::Unknown(rendered.missing)),
+    if rendered.missing.is_empty() {
+        Ok(rendered.fragments)
+    } else {
+        Err(Miss::Unknown(rendered.missing))
     }
 }
 

@@ -75,9 +75,10 @@ fn a_trial_says_what_can_come_next() {
             (_, true) => "ends",
             _ => "",
         };
-        let attributes = match s.attributes.is_empty() {
-            true => String::new(),
-            false => format!(" of {}", Value::Map(s.attributes.clone()).to_json()),
+        let attributes = if s.attributes.is_empty() {
+            String::new()
+        } else {
+            format!(" of {}", Value::Map(s.attributes.clone()).to_json())
         };
         format!("{} {data}{attributes} {to}{rule}", s.kind)
     };

@@ -429,11 +429,10 @@ fn restored_text(restored: &Restored, dir: &Path) -> String {
         .chain(restored.lost.iter().map(|line| format!("possibly lost: {line}\n")))
         .chain(consent.map(|line| line + "\n"))
         .collect();
-    let upgrade = match Feature::RestoreHold.is_available_at(restored.feature_level) {
-        true => "",
-        false => {
-            "\n--hold needs a higher feature level: first run `sojourn cluster upgrade --finish`, or use --pause-sending"
-        }
+    let upgrade = if Feature::RestoreHold.is_available_at(restored.feature_level) {
+        ""
+    } else {
+        "\n--hold needs a higher feature level: first run `sojourn cluster upgrade --finish`, or use --pause-sending"
     };
     format!(
         "restored {source} as cluster {}, as of {at:.0} (shards: {}, customers: {customers})\n{notes}next:\n  \

@@ -46,10 +46,7 @@ impl Chain {
             // Removing a channel loses P(reaching it) * P(converting from it). The first factor is its expected visits from
             // the start, divided by its expected visits from itself.
             let gets_there = visits[channels][channel] / visits[channel][channel];
-            match conversion > 0.0 {
-                true => gets_there * from(channel) / conversion,
-                false => 0.0,
-            }
+            if conversion > 0.0 { gets_there * from(channel) / conversion } else { 0.0 }
         });
         let effects = effects.collect();
         Chain { conversion, effects }

@@ -105,10 +105,7 @@ impl Cases {
     pub fn row(&self, at: usize) -> Row<'_> {
         let head = &self.heads[at];
         let events = self.span(at, |head| head.events_end);
-        let starts = match self.with_start {
-            true => &self.starts,
-            false => &self.times,
-        };
+        let starts = if self.with_start { &self.starts } else { &self.times };
         Row {
             whose: CaseId {
                 identifier: &self.identifiers[head.identifier as usize],
@@ -228,9 +225,10 @@ impl Cases {
 
     /// Sorts the cases by name, key and path.
     pub fn sorted(self) -> Cases {
-        match (0..self.len()).is_sorted_by_key(|at| self.order(at)) {
-            true => self,
-            false => self.merged(&Cases::like(&self), |_| true),
+        if (0..self.len()).is_sorted_by_key(|at| self.order(at)) {
+            self
+        } else {
+            self.merged(&Cases::like(&self), |_| true)
         }
     }
 

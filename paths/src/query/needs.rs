@@ -130,10 +130,8 @@ impl Query {
             || self.where_.tests_events()
             || self.filters().any(|filter| filter.where_.tests_events())
             || self.measured().as_ref().is_some_and(is_of_event);
-        let implied = match sums_events && self.measure.is_some() {
-            true => Counts::Events,
-            false => Counts::Paths,
-        };
+        let implied =
+            if sums_events && self.measure.is_some() { Counts::Events } else { Counts::Paths };
         Counting {
             activities,
             after,

@@ -47,9 +47,10 @@ impl<R: BufRead> Ocel<R> {
     pub fn next_event(&mut self) -> Result<Option<Event>, Error> {
         loop {
             if let Some(name) = self.cases.pop_front() {
-                let mut event = match self.cases.is_empty() {
-                    true => std::mem::take(&mut self.event),
-                    false => self.event.clone(),
+                let mut event = if self.cases.is_empty() {
+                    std::mem::take(&mut self.event)
+                } else {
+                    self.event.clone()
                 };
                 event.case = Some(Arc::new(Case::new(name)));
                 return Ok(Some(event));

@@ -226,9 +226,12 @@ impl<'a> Tally<'a> {
             _ => log.names().iter().map(|name| &**name).collect(),
         };
         let by_version = matches!(self.axis, Axis::Version);
-        let rank = |code: &usize| match by_version {
-            true => (Reverse((None, *code)), ""),
-            false => (Reverse((self.scores.get(code), self.cases[*code].0 as usize)), texts[*code]),
+        let rank = |code: &usize| {
+            if by_version {
+                (Reverse((None, *code)), "")
+            } else {
+                (Reverse((self.scores.get(code), self.cases[*code].0 as usize)), texts[*code])
+            }
         };
         let codes = (0..self.cases.len()).filter(|code| self.cases[*code].0 > 0);
         let mut codes: Vec<usize> = codes.collect();
@@ -245,10 +248,7 @@ impl<'a> Tally<'a> {
         let mut keys = Vec::with_capacity(codes.len());
         for (place, code) in (0..).zip(codes) {
             places[code] = place;
-            keys.push(match by_version {
-                true => code.to_string(),
-                false => texts[code].to_owned(),
-            });
+            keys.push(if by_version { code.to_string() } else { texts[code].to_owned() });
         }
         let mut entries: Vec<AxisEntry> = keys.iter().cloned().map(key_entry).collect();
         if others > 0 {

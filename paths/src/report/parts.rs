@@ -93,9 +93,8 @@ impl Part {
         filter::check_size(&query.filter)?;
         let shown = shown(whole, how.cuts, how.repeats == Repeats::Tested);
         let scope = whole.on(shown.as_ref());
-        let filters = query.filter.iter().map(|filter| match how.defers_properties {
-            true => filter.without_event_tests(),
-            false => filter.clone(),
+        let filters = query.filter.iter().map(|filter| {
+            if how.defers_properties { filter.without_event_tests() } else { filter.clone() }
         });
         let (elsewhere, here): (Vec<Filter>, Vec<Filter>) =
             filters.partition(|one| match how.repeats {

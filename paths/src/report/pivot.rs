@@ -244,10 +244,9 @@ pub(super) fn report(scope: Scope<'_>, asked: &Pivot) -> Result<types::Pivot, Re
         columns: columns.entries,
         table: (0..height).map(|row| grid.row(row)).collect(),
         all: grid.row(height),
-        amount_rule: grid.has_measure.then(|| match counter.sums_events {
-            true => grid.audit.rule(),
-            false => AmountRule::Path,
-        }),
+        amount_rule: grid
+            .has_measure
+            .then(|| if counter.sums_events { grid.audit.rule() } else { AmountRule::Path }),
     })
 }
 

@@ -70,10 +70,7 @@ fn write_row<'a>(
 
 /// A CSV cell that a spreadsheet shows as this very text. It also keeps the `+` of a phone number.
 pub fn text_cell(text: &str) -> Cow<'_, str> {
-    match text.starts_with('+') {
-        true => Cow::Owned(formula(text)),
-        false => cell(Kind::Text, text),
-    }
+    if text.starts_with('+') { Cow::Owned(formula(text)) } else { cell(Kind::Text, text) }
 }
 
 fn doubled(text: &str) -> String {

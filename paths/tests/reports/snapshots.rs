@@ -23,10 +23,7 @@ const PATHS: [&[&str]; 5] = [
 /// Has enough customers for significance tests, and enough days and amounts for axes to have a remainder.
 fn log(query: &Query) -> Log {
     let has_starts = query.start_key.is_some();
-    let mut log = match has_starts {
-        true => LogBuilder::with_start(),
-        false => LogBuilder::default(),
-    };
+    let mut log = if has_starts { LogBuilder::with_start() } else { LogBuilder::default() };
     log.variables(query.variables.keys().cloned());
     for (number, path) in (0..130_i64).zip(PATHS.iter().cycle()) {
         let case = format!("c{number}");

@@ -27,9 +27,10 @@ pub fn about() -> Result<String> {
             .context("git cannot be started")?;
         Ok(String::from_utf8_lossy(&output.stdout).trim().to_owned())
     };
-    let changed = match git(&["status", "--porcelain", "--untracked-files=no"])?.is_empty() {
-        true => "",
-        false => " and changes on top",
+    let changed = if git(&["status", "--porcelain", "--untracked-files=no"])?.is_empty() {
+        ""
+    } else {
+        " and changes on top"
     };
     let mut build =
         if cfg!(debug_assertions) { "debug build".to_owned() } else { "release build".to_owned() };

@@ -195,9 +195,10 @@ impl Clients {
     /// Picks a customer, usually one of the newest.
     fn customer(&mut self, now: u64) -> u64 {
         let newest = now / NEW_CUSTOMER;
-        match self.dice.once_in(8) {
-            true => self.dice.below(newest + 1),
-            false => newest.saturating_sub(self.dice.below(3)),
+        if self.dice.once_in(8) {
+            self.dice.below(newest + 1)
+        } else {
+            newest.saturating_sub(self.dice.below(3))
         }
     }
 

@@ -291,9 +291,10 @@ impl Cluster for Common {
                 let batch = update(state);
                 batch.map(|batch| state.batches.put(batch)).is_some()
             });
-            match !self.calm.load(Ordering::Relaxed) && Rng.draw().is_multiple_of(15) {
-                true => Err("the outcome is unknown".to_owned()),
-                false => Ok(has_changed),
+            if !self.calm.load(Ordering::Relaxed) && Rng.draw().is_multiple_of(15) {
+                Err("the outcome is unknown".to_owned())
+            } else {
+                Ok(has_changed)
             }
         })
     }

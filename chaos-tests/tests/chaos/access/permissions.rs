@@ -182,9 +182,10 @@ async fn every_row_holds() -> Result<()> {
             }
             (_, Some(permission)) => {
                 let (with, without) = &tokens[permission.name()];
-                let elsewhere = match permission.is_cluster_wide() {
-                    true => denied("permission_denied"),
-                    false => denied("no_workspace"),
+                let elsewhere = if permission.is_cluster_wide() {
+                    denied("permission_denied")
+                } else {
+                    denied("no_workspace")
                 };
                 vec![
                     ("all other permissions", &grpc, without.as_str(), denied("permission_denied")),

@@ -30,9 +30,12 @@ const CREATE: &str = r#"endpoint try api create -i record=portal/sessions -i fie
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_trial_hides_secrets_and_obeys_everything_that_stops_a_message() -> Result<()> {
-    let api = MockApi::start(|request| match request.body.ends_with("0199") {
-        true => (400, json!({ "code": 21610 })),
-        false => (201, json!({ "id": 7, "key": request.header("x-key"), "line": request.line })),
+    let api = MockApi::start(|request| {
+        if request.body.ends_with("0199") {
+            (400, json!({ "code": 21610 }))
+        } else {
+            (201, json!({ "id": 7, "key": request.header("x-key"), "line": request.line }))
+        }
     })
     .await?;
     let bench = Bench::start().await?;

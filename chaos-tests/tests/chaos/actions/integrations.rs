@@ -23,9 +23,12 @@ fn text(value: &Value) -> &str {
 async fn every_operation_of_every_preset_makes_the_documented_request() -> Result<()> {
     let response = Arc::new(Mutex::new((200, Value::Null)));
     let next = response.clone();
-    let api = MockApi::start(move |request| match request.line.contains("/oauth/") {
-        true => (200, json!({ "access_token": "secret-access", "expires_in": 3600 })),
-        false => next.lock().clone(),
+    let api = MockApi::start(move |request| {
+        if request.line.contains("/oauth/") {
+            (200, json!({ "access_token": "secret-access", "expires_in": 3600 }))
+        } else {
+            next.lock().clone()
+        }
     })
     .await?;
     let bench = Bench::start().await?;

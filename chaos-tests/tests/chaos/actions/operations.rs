@@ -116,9 +116,10 @@ async fn one_token_refresh_serves_all_waiting_calls() -> Result<()> {
                 json!({ "access_token": access, "refresh_token": refresh, "expires_in": 3600 }),
             );
         }
-        match request.header("authorization") == current.lock().as_str() {
-            true => (200, json!({ "ok": true, "record": 1 })),
-            false => (401, json!({})),
+        if request.header("authorization") == current.lock().as_str() {
+            (200, json!({ "ok": true, "record": 1 }))
+        } else {
+            (401, json!({}))
         }
     })
     .await?;

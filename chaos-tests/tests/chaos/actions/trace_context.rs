@@ -37,9 +37,8 @@ fn trace(number: u8) -> String {
 async fn a_trace_follows_its_signal_through_retries_a_crash_and_a_hold() -> Result<()> {
     let is_down = Arc::new(AtomicBool::new(true));
     let down = is_down.clone();
-    let crm = MockApi::start(move |_| match down.load(Ordering::Relaxed) {
-        true => (503, Value::Null),
-        false => (200, Value::Null),
+    let crm = MockApi::start(move |_| {
+        if down.load(Ordering::Relaxed) { (503, Value::Null) } else { (200, Value::Null) }
     });
     let crm = crm.await?;
     let mut server = Server::start(Setup::default()).await?;

@@ -184,10 +184,7 @@ async fn late_repeated_and_erased_events_change_answers_as_a_fresh_scan_would() 
     for round in 0..25 {
         for _ in 0..chance.random_range(1..8) {
             let again = !sent.is_empty() && chance.random_bool(0.2);
-            let number = match again {
-                true => chance.random_range(0..sent.len()),
-                false => sent.len(),
-            };
+            let number = if again { chance.random_range(0..sent.len()) } else { sent.len() };
             if !again {
                 // Use a narrow range of times, so that some events are out of order and some are simultaneous.
                 let minute = chance.random_range(0..40);

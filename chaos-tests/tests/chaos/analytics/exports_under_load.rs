@@ -178,10 +178,7 @@ async fn duckdb_reproduces_the_report_from_exports_that_were_killed_and_resumed(
     let (finished, arrived) = (scaled(30), scaled(60));
     let first = stream::iter(0..arrived).map(async |n| {
         shoppers.arrive(n).await?;
-        match n < finished {
-            true => shoppers.shop(n).await,
-            false => Ok(()),
-        }
+        if n < finished { shoppers.shop(n).await } else { Ok(()) }
     });
     first.buffer_unordered(AT_ONCE).try_collect::<()>().await?;
     let stop = "execution stop --journey shop --customer visitor=v1 --outcome lost --reason test";

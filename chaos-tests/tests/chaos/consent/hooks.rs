@@ -86,11 +86,10 @@ async fn only_newer_consent_lifts_an_opt_out(server: &Server, vendors: &Vendors)
     let send = async |topic: &str, state: &str, year: Option<u16>| {
         let time = year.map(|year| format!("{year}-01-01T00:00:00Z"));
         let consent = json!({ "state": state, "consent_updated_at": time });
-        let body = match topic == sms {
-            true => json!({ "id": id, "phone": phone, "sms_marketing_consent": consent }),
-            false => {
-                json!({ "customer_id": id, "email_address": email, "email_marketing_consent": consent })
-            }
+        let body = if topic == sms {
+            json!({ "id": id, "phone": phone, "sms_marketing_consent": consent })
+        } else {
+            json!({ "customer_id": id, "email_address": email, "email_marketing_consent": consent })
         };
         let event = json!({ "topic": topic, "body": body });
         vendors.send("shopify", &event, person).await?.with_status(200)?;

@@ -156,9 +156,10 @@ async fn a_directory_with_one_error_changes_nothing() -> Result<()> {
 
 async fn a_checkout_on_windows_changes_nothing(bench: &Bench) -> Result<()> {
     for (path, text) in DIRECTORY.split("=== ").filter_map(|f| f.split_once('\n')) {
-        let path = match path.contains("-v1") {
-            true => path.to_owned(),
-            false => path.replace(".yaml", ".YML").replace(".md", ".MD"),
+        let path = if path.contains("-v1") {
+            path.to_owned()
+        } else {
+            path.replace(".yaml", ".YML").replace(".md", ".MD")
         };
         let place = bench.files.write(&format!("windows/{path}"), "")?;
         let text = format!("\u{feff}{}", text.replace('\n', "\r\n"));

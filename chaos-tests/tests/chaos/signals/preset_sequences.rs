@@ -59,9 +59,10 @@ impl KeyHost {
         let certificate = text(&output["sns_certificate"]).to_owned();
         let router = axum::Router::new().fallback(move |uri: axum::http::Uri| {
             log.lock().push(uri.to_string());
-            std::future::ready(match uri.path().ends_with("-1a2b.pem") {
-                true => certificate.clone(),
-                false => key_set.clone(),
+            std::future::ready(if uri.path().ends_with("-1a2b.pem") {
+                certificate.clone()
+            } else {
+                key_set.clone()
             })
         });
         let listener = self.listener;

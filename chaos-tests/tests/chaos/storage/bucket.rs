@@ -86,9 +86,10 @@ async fn old_backups_are_deleted_from_a_store_without_bulk_deletion() -> Result<
     let id = first["id"].as_str().context("an id")?;
     // Make the first backup look years old.
     let aged = std::mem::take(&mut *objects.lock()).into_iter().map(|(key, object)| {
-        let object = match key.ends_with("manifest.json") {
-            true => String::from_utf8_lossy(&object).replace(id, OLD).into(),
-            false => object,
+        let object = if key.ends_with("manifest.json") {
+            String::from_utf8_lossy(&object).replace(id, OLD).into()
+        } else {
+            object
         };
         (key.replace(id, OLD), object)
     });

@@ -44,9 +44,10 @@ fn recipient(to: &AlertRecipient) -> String {
 }
 
 fn recipient_json(to: &AlertRecipient) -> Value {
-    match to.endpoint.is_empty() {
-        true => json!({ "email": to.email }),
-        false => json!({ "endpoint": to.endpoint, "operation": to.operation, "inputs": to.inputs }),
+    if to.endpoint.is_empty() {
+        json!({ "email": to.email })
+    } else {
+        json!({ "endpoint": to.endpoint, "operation": to.operation, "inputs": to.inputs })
     }
 }
 

@@ -19,9 +19,10 @@ fn marked<'a>(old: &[&'a str], new: &[&'a str]) -> Vec<(char, &'a str)> {
         common = vec![vec![0_u32; to.len() + 1]; from.len() + 1];
         for (i, a) in from.iter().enumerate().rev() {
             for (j, b) in to.iter().enumerate().rev() {
-                common[i][j] = match a == b {
-                    true => common[i + 1][j + 1] + 1,
-                    false => common[i + 1][j].max(common[i][j + 1]),
+                common[i][j] = if a == b {
+                    common[i + 1][j + 1] + 1
+                } else {
+                    common[i + 1][j].max(common[i][j + 1])
                 };
             }
         }

@@ -36,10 +36,7 @@ impl Reply {
     /// Builds the reply to a request with an `expected_revision`. If nothing was saved, it reports a concurrent edit.
     fn unless_conflict(saved: bool, warnings: Vec<String>) -> Reply {
         let conflict = || error_at(0, 0, "someone else has just changed it; try again");
-        match saved {
-            true => Reply::warnings(warnings),
-            false => Reply::problems(vec![conflict()]),
-        }
+        if saved { Reply::warnings(warnings) } else { Reply::problems(vec![conflict()]) }
     }
 
     fn saved(saved: Option<Content>, warnings: Vec<String>) -> Reply {
@@ -318,9 +315,10 @@ impl Steps<'_> {
             workspace: self.workspace.to_owned(),
             text: journey.content.render(),
         };
-        let read: fn(v1::ValidateResponse) -> Reply = match with_warnings {
-            true => |checked| Reply::problems(checked.problems.into_iter().map(strict).collect()),
-            false => |checked| Reply::problems(errors(checked.problems)),
+        let read: fn(v1::ValidateResponse) -> Reply = if with_warnings {
+            |checked| Reply::problems(checked.problems.into_iter().map(strict).collect())
+        } else {
+            |checked| Reply::problems(errors(checked.problems))
         };
         step(rpc::journeys::Validate, request, read)
     }

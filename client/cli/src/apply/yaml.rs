@@ -268,10 +268,7 @@ impl Yaml {
     }
 
     fn lines(&self) -> Vec<String> {
-        let indent = |line: String| match line.is_empty() {
-            true => line,
-            false => format!("  {line}"),
-        };
+        let indent = |line: String| if line.is_empty() { line } else { format!("  {line}") };
         let mut lines = Vec::new();
         match self {
             Yaml::Plain(plain) => lines.push(plain.clone()),
@@ -327,10 +324,7 @@ fn scalar(text: &str) -> String {
         && !text.contains(": ")
         && !text.ends_with([':', ' '])
         && !["true", "false", "null"].iter().any(is_word);
-    match is_plain {
-        true => text.to_owned(),
-        false => quoted(text),
-    }
+    if is_plain { text.to_owned() } else { quoted(text) }
 }
 
 /// Formats a string as a double-quoted YAML scalar on one line.

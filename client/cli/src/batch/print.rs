@@ -165,9 +165,10 @@ pub(super) fn batch(batch: &v1::Batch, output: &mut Output) {
     row("operation", operation(batch).1);
     let parts = selection(batch).into_iter();
     let parts: Vec<String> = parts.map(|(name, is)| format!("{name}: {is}")).collect();
-    match parts.is_empty() {
-        true => row("filter", "all executions".to_owned()),
-        false => row("filter", parts.join("; ")),
+    if parts.is_empty() {
+        row("filter", "all executions".to_owned())
+    } else {
+        row("filter", parts.join("; "))
     }
     row("rate", format!("{}/s", show::count(batch.rate.into())));
     let started = show::time(Some(batch.created_at));

@@ -52,13 +52,14 @@ pub(super) fn dashboard_json(dashboard: &Dashboard) -> Value {
 }
 
 pub(super) fn schedule(schedule: &DashboardSchedule, output: &mut Output) {
-    match output.json() {
-        true => output.value(&schedule_json(schedule)),
-        false => output.talk(format_args!(
+    if output.json() {
+        output.value(&schedule_json(schedule))
+    } else {
+        output.talk(format_args!(
             "the next report goes to {} at {}",
             schedule.to.join(", "),
             show::time(Some(schedule.next_at))
-        )),
+        ))
     }
 }
 
@@ -86,9 +87,10 @@ pub(super) fn deliveries(deliveries: &[DashboardDelivery], output: &mut Output) 
 }
 
 fn outcome(delivery: &DashboardDelivery) -> String {
-    match delivery.sent {
-        true => format!("sent to {}", delivery.to),
-        false => format!("not sent to {}: {}", delivery.to, delivery.error),
+    if delivery.sent {
+        format!("sent to {}", delivery.to)
+    } else {
+        format!("not sent to {}: {}", delivery.to, delivery.error)
     }
 }
 
@@ -161,9 +163,8 @@ fn filter_json(filter: &DashboardFilter) -> Value {
 }
 
 fn card_text(card: &CardResult) -> String {
-    let marked = |text: &str, is_incomplete: bool| match is_incomplete {
-        true => format!("{text} (incomplete)"),
-        false => text.to_owned(),
+    let marked = |text: &str, is_incomplete: bool| {
+        if is_incomplete { format!("{text} (incomplete)") } else { text.to_owned() }
     };
     let label = |heading: &CardHeading| marked(&heading.label, heading.incomplete);
     let value = |cell: &CardCell| {

@@ -57,10 +57,8 @@ pub(super) async fn export(
     let journal_path = with_suffix(path, ".partial");
     let failed = |error: io::Error| cannot_write(&journal_path, &error);
     let mut journal = Journal::open(&journal_path).map_err(failed)?;
-    let found: Option<Header> = match job.args.restart {
-        true => None,
-        false => journal.read().map_err(failed)?,
-    };
+    let found: Option<Header> =
+        if job.args.restart { None } else { journal.read().map_err(failed)? };
     let is_resumed = found.is_some();
     let header = match found {
         Some(header) => check_resumable(job, header, path)?,

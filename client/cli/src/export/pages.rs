@@ -23,9 +23,10 @@ pub(super) struct Pages<'a> {
 
 impl Pages<'_> {
     pub fn new(job: &Job, cursor: String, rows: u64, has_bar: bool) -> Pages<'_> {
-        let bar = match has_bar {
-            true => ProgressBar::new(BAR_STEPS as u64).with_finish(ProgressFinish::AndClear),
-            false => ProgressBar::hidden(),
+        let bar = if has_bar {
+            ProgressBar::new(BAR_STEPS as u64).with_finish(ProgressFinish::AndClear)
+        } else {
+            ProgressBar::hidden()
         };
         if let Ok(style) = ProgressStyle::with_template("[{bar:30}] {percent}% {msg}, {eta} to go")
         {

@@ -88,9 +88,10 @@ pub(super) async fn run(
     let mut failed = 0;
     for (index, event) in events.iter().enumerate() {
         if let Some(signal) = &event.signal {
-            match output.json() {
-                true => output.line(&json::signal(signal)),
-                false => output.value(&json::signal(signal)),
+            if output.json() {
+                output.line(&json::signal(signal))
+            } else {
+                output.value(&json::signal(signal))
             }
         } else if event.outcome != "ignored" {
             failed += 1;

@@ -26,9 +26,10 @@ pub(super) async fn activate(
     print(&info, output);
     if waited > 0 {
         let noun = if waited == 1 { "customer" } else { "customers" };
-        let fate = match args.discard_entries {
-            true => "their entries are discarded",
-            false => "they enter now, subject to the entry rules",
+        let fate = if args.discard_entries {
+            "their entries are discarded"
+        } else {
+            "they enter now, subject to the entry rules"
         };
         output.talk(format_args!("{} {noun} waited to enter; {fate}", count(waited)));
     }

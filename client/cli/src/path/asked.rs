@@ -211,10 +211,7 @@ impl LogArgs {
 
     /// The noun for a report's cases. It is "paths" with a definition or journey, since one customer can then have several.
     pub fn noun(&self) -> &'static str {
-        match self.definition.is_some() || self.stages_of.is_some() {
-            true => "paths",
-            false => "customers",
-        }
+        if self.definition.is_some() || self.stages_of.is_some() { "paths" } else { "customers" }
     }
 
     /// Returns the report configuration, including the process model that `--model` names.
@@ -413,9 +410,10 @@ async fn of_server(
     let client = global.client().await?;
     let (config, mut asked) = (config.to_string(), format!("{names},{WARNINGS}"));
     let audience = args.audience.as_deref();
-    let mut answer = match args.messages {
-        true => Box::pin(client.path_report_with_messages(&asked, &config, paths, audience)).await,
-        false => client.path_report_within(&asked, &config, paths, audience).await,
+    let mut answer = if args.messages {
+        Box::pin(client.path_report_with_messages(&asked, &config, paths, audience)).await
+    } else {
+        client.path_report_within(&asked, &config, paths, audience).await
     };
     // Older servers have no `warnings` report, so retry without it.
     if answer.as_ref().is_err_and(|e| sojourn_proto::legacy::lacks_report(&e.to_string(), WARNINGS))
@@ -434,10 +432,7 @@ async fn of_server(
     let found: Value = serde_json::from_str(&answer.report).map_err(|e| {
         CliError::new(Exit::Bug, format!("the server's report is not valid JSON: {e}"))
     })?;
-    Ok(match is_one_report(&asked) {
-        true => json!({ asked: found }),
-        false => found,
-    })
+    Ok(if is_one_report(&asked) { json!({ asked: found }) } else { found })
 }
 
 /// Reads a configuration, which is either the whole file or its `config` key.

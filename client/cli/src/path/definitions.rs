@@ -98,9 +98,10 @@ pub(super) async fn publish(
         output.value(&json!({ "definition": to_json(&definition), "unchanged": answer.unchanged }));
     } else {
         let (name, version) = (&definition.name, definition.version);
-        output.data(match answer.unchanged {
-            true => format!("{name} already has this definition, as version {version}"),
-            false => format!("{name} version {version} is active"),
+        output.data(if answer.unchanged {
+            format!("{name} already has this definition, as version {version}")
+        } else {
+            format!("{name} version {version} is active")
         });
     }
     Ok(())

@@ -62,9 +62,10 @@ fn show(found: &Drift, changed: bool, output: &mut Output) {
         "first: {before} to {since} UTC{}\nsecond: {since} to {until} UTC{}",
         steps[0], steps[1]
     );
-    match changed {
-        true => output.data(format_args!("{periods}\n\n{}", period_differences(found))),
-        false => output.talk(periods),
+    if changed {
+        output.data(format_args!("{periods}\n\n{}", period_differences(found)))
+    } else {
+        output.talk(periods)
     }
     if let Some(strays) = found.ignored_events.filter(|strays| *strays > 0) {
         output.talk(format_args!(

@@ -292,10 +292,7 @@ fn set(
     let (Some(case), Some(time)) = (identifiers.first(), signal.happened()) else {
         return Ok(());
     };
-    let set = match is_added {
-        true => LogBuilder::set,
-        false => LogBuilder::set_between,
-    };
+    let set = if is_added { LogBuilder::set } else { LogBuilder::set_between };
     for (variable, text) in sources.of(&unchecked(signal)?).iter().enumerate() {
         if !text.is_empty() {
             set(log, &case.value, time.as_microsecond(), variable, text);

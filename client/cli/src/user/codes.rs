@@ -38,9 +38,10 @@ pub(super) async fn run(
         CodesCommand::Enable => {
             let person = client.current_person().await.map_err(CliError::reading)?;
             let password = prompt::secret("Password").await?;
-            let current_code = match status.enabled {
-                true => prompt::secret("Code from your previous app, or a recovery code").await?,
-                false => String::new(),
+            let current_code = if status.enabled {
+                prompt::secret("Code from your previous app, or a recovery code").await?
+            } else {
+                String::new()
             };
             let (key, code) = set_up(client, &person.email, output).await?;
             let request = EnableOneTimeCodesRequest { password, key, code, current_code };

@@ -102,9 +102,10 @@ pub(super) async fn run(
         }
         OffboardingCommand::Enable(PersonArgs { person, place }) => {
             let person = client.enable_person(place.name(global), &person).await?;
-            match output.json() {
-                true => describe(&person, output),
-                false => output.talk(format_args!("enabled {}", person.email)),
+            if output.json() {
+                describe(&person, output)
+            } else {
+                output.talk(format_args!("enabled {}", person.email))
             }
         }
         OffboardingCommand::EndSessions { person: PersonArgs { person, place }, session } => {
@@ -126,12 +127,13 @@ pub(super) async fn run(
         }
         OffboardingCommand::ResetCodes(PersonArgs { person, place }) => {
             let person = client.reset_one_time_codes(place.name(global), &person).await?;
-            match output.json() {
-                true => describe(&person, output),
-                false => output.talk(format_args!(
+            if output.json() {
+                describe(&person, output)
+            } else {
+                output.talk(format_args!(
                     "turned off the one-time codes of {} and ended their sessions",
                     person.email
-                )),
+                ))
             }
         }
     }

@@ -46,9 +46,8 @@ fn decode_filled(text: &str, opening: &str) -> Option<(usize, String)> {
         return None;
     }
     // Values are inserted without encoding, and the decoder would drop their non-ASCII characters.
-    let escape = |byte: u8| match byte.is_ascii_graphic() {
-        true => char::from(byte).to_string(),
-        false => format!("={byte:02X}"),
+    let escape = |byte: u8| {
+        if byte.is_ascii_graphic() { char::from(byte).to_string() } else { format!("={byte:02X}") }
     };
     let escaped = String::from_iter(filled.bytes().map(escape));
     let decoded = decode(&format!("{opening}{escaped}?="))?;

@@ -179,9 +179,10 @@ impl Links<'_> {
 /// The link to the preference page. Without a public URL there is no such page, so this is the `mailto:` link for
 /// unsubscribing.
 fn preferences(unsubscribe: &str) -> String {
-    match unsubscribe.starts_with("mailto:") {
-        true => unsubscribe.to_owned(),
-        false => format!("{unsubscribe}?{PREFERENCES_QUERY}"),
+    if unsubscribe.starts_with("mailto:") {
+        unsubscribe.to_owned()
+    } else {
+        format!("{unsubscribe}?{PREFERENCES_QUERY}")
     }
 }
 

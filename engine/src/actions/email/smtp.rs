@@ -201,9 +201,10 @@ async fn expect(
     let reply = reply.map_err(|error| refusal(step, what, &error, to.as_ref()))?;
     let text =
         shorten(&format!("{} {}", reply.code(), reply.message().collect::<Vec<_>>().join(" ")));
-    match accepted.iter().any(|code| reply.has_code(*code)) {
-        true => Ok(text),
-        false => Err(SendError::down(format!("{what} got an unexpected reply: {text}"))),
+    if accepted.iter().any(|code| reply.has_code(*code)) {
+        Ok(text)
+    } else {
+        Err(SendError::down(format!("{what} got an unexpected reply: {text}")))
     }
 }
 
@@ -223,10 +224,7 @@ fn refusal(step: SmtpStep, what: &str, error: &Error, recipient: &str) -> SendEr
 /// recipient or the message.
 pub(super) fn recorded_fault(error: &str, recipient: &str) -> Option<Fault> {
     let refusal = RelayRefusal::of(error)?;
-    let step = match refusal.of_recipient {
-        true => SmtpStep::Recipient,
-        false => SmtpStep::Data,
-    };
+    let step = if refusal.of_recipient { SmtpStep::Recipient } else { SmtpStep::Data };
     Some(classify(step, refusal.code, refusal.reply, recipient))
 }
 

@@ -99,10 +99,7 @@ impl Template {
     fn unfilled_html(&self) -> String {
         let (marked, colour) = (self.body.written(), self.colour.unwrap_or_default());
         let html = self.format.render(&marked, &marked.text, colour).unwrap_or_default().html;
-        match self.format == Format::Document {
-            true => html,
-            false => layout::bare(&html, Style::default()),
-        }
+        if self.format == Format::Document { html } else { layout::bare(&html, Style::default()) }
     }
 
     /// Renders the template. Content with [`Content::missing`] values can be shown, but must not be sent.
@@ -116,10 +113,7 @@ impl Template {
         to: &Recipient<'_>,
         budget: &Budget,
     ) -> Result<Content, String> {
-        let base = match to.is_staff {
-            true => to.base.clone().for_staff(),
-            false => to.base.clone(),
-        };
+        let base = if to.is_staff { to.base.clone().for_staff() } else { to.base.clone() };
         let mut values = Values {
             base: match language {
                 Language::Declared(tag) => base.written_in(tag),

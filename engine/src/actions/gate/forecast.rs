@@ -241,8 +241,5 @@ impl Forecast<'_> {
 }
 
 fn audience(defined: &compiled::Action) -> Audience {
-    match defined.options.required {
-        true => Audience::Required,
-        false => Audience::Customer,
-    }
+    if defined.options.required { Audience::Required } else { Audience::Customer }
 }

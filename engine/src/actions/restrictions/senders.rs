@@ -14,11 +14,12 @@ use std::sync::Arc;
 /// # Errors
 /// The text is not a domain, a wildcard or an address.
 pub fn sender_entry(text: &str) -> Result<String, String> {
-    let entry = match text.contains('@') {
-        true => (sender_address(text).ok())
+    let entry = if text.contains('@') {
+        (sender_address(text).ok())
             .filter(|address| address.user() != "*" && Domains::parse(address.domain()).is_some())
-            .map(|address| address.to_string().to_lowercase()),
-        false => Domains::parse(text).map(|domains| domains.0),
+            .map(|address| address.to_string().to_lowercase())
+    } else {
+        Domains::parse(text).map(|domains| domains.0)
     };
     entry.ok_or_else(|| {
         "expected a domain such as shop.example, its subdomains as *.shop.example, or an email address".to_owned()
@@ -60,19 +61,19 @@ impl Senders {
     /// # Errors
     /// The workspace may not send from this address.
     pub fn check(&self, from: &str) -> Result<(), String> {
-        match self.is_restricted() {
-            true => self.check_address(&sender_address(from)?),
-            false => Ok(()),
-        }
+        if self.is_restricted() { self.check_address(&sender_address(from)?) } else { Ok(()) }
     }
 
     fn check_address(&self, from: &Address) -> Result<(), String> {
         let Some(entries) = &self.0 else {
             return Ok(());
         };
-        let allows = |entry: &String| match entry.contains('@') {
-            true => from.to_string().to_lowercase() == *entry,
-            false => Domains(entry.clone()).contains(from.domain()),
+        let allows = |entry: &String| {
+            if entry.contains('@') {
+                from.to_string().to_lowercase() == *entry
+            } else {
+                Domains(entry.clone()).contains(from.domain())
+            }
         };
         if entries.iter().any(allows) {
             return Ok(());

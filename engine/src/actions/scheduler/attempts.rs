@@ -27,16 +27,17 @@ impl Scheduler {
         owed: &Owed,
     ) -> bool {
         let key = ExecutionKey::of(execution);
-        let priority = match owed.action.kind.is_outgoing() {
-            true => self.priority_ahead(who, execution, owed).unwrap_or_else(|| {
+        let priority = if owed.action.kind.is_outgoing() {
+            self.priority_ahead(who, execution, owed).unwrap_or_else(|| {
                 Priority::of(
                     &self.context.view(),
                     &who.workspace,
                     (customer, execution),
                     owed.number,
                 )
-            }),
-            false => Priority::Normal,
+            })
+        } else {
+            Priority::Normal
         };
         let queue = queue_of(who, &owed.action, priority);
         let limiter = match owed.action.kind.destination() {

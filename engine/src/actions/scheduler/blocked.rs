@@ -23,9 +23,10 @@ impl Blocked {
 
     /// When a workspace last became able to send; `now` while it still has blocked customers.
     pub(super) fn resumed(&self, workspace: &str, now: Time) -> Time {
-        match self.waiting.contains_key(workspace) {
-            true => now,
-            false => *self.woken.get(workspace).unwrap_or(&self.started),
+        if self.waiting.contains_key(workspace) {
+            now
+        } else {
+            *self.woken.get(workspace).unwrap_or(&self.started)
         }
     }
 }

@@ -55,9 +55,10 @@ pub(super) async fn interpret(
     let is_read = is_result_read(attempt);
     let is_needed = status.is_success() && (is_read || call.has_success_rule());
     let headers = std::mem::take(response.headers_mut());
-    let (bytes, incomplete) = match is_needed {
-        true => exchange::read(response, RESPONSE_BYTES, exchange.sender.timeout()).await,
-        false => exchange::read(response, WEBHOOK_ANSWER_BYTES, BRIEFLY).await,
+    let (bytes, incomplete) = if is_needed {
+        exchange::read(response, RESPONSE_BYTES, exchange.sender.timeout()).await
+    } else {
+        exchange::read(response, WEBHOOK_ANSWER_BYTES, BRIEFLY).await
     };
     match incomplete.filter(|_| is_needed) {
         Some(Incomplete::Interrupted) => {

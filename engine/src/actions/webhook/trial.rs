@@ -165,13 +165,11 @@ impl<'a> Trial<'a> {
             }),
         };
         let who = format!("{} answered {}", exchange.origin, status_line(status));
-        let judged = match incomplete.is_some() && status.is_success() && call.has_success_rule() {
-            true => {
-                let error =
-                    format!("{who}, but the response is incomplete or too large to evaluate");
-                self.ended(TrialOutcome::Unknown, error)
-            }
-            false => self.judge(&call, &response, &who, redactor).await,
+        let judged = if incomplete.is_some() && status.is_success() && call.has_success_rule() {
+            let error = format!("{who}, but the response is incomplete or too large to evaluate");
+            self.ended(TrialOutcome::Unknown, error)
+        } else {
+            self.judge(&call, &response, &who, redactor).await
         };
         Ok(v1::TryEndpointResponse { response: Some(shown), ..judged })
     }

@@ -103,13 +103,14 @@ impl AwakeCustomer {
         }
         let view = self.context.view();
         let workspace = view.workspace_or_empty(&self.me.workspace);
-        let subscribed = match workspace.streams_consent {
-            true => event_stream::consent_change(
+        let subscribed = if workspace.streams_consent {
+            event_stream::consent_change(
                 &draft.cause,
                 self.known.as_ref().map(|known| &*known.customer),
                 &changes.customer,
-            ),
-            false => None,
+            )
+        } else {
+            None
         };
         let is_step = matches!(draft.cause, Cause::Link(_));
         if is_step {

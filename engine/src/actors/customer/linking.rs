@@ -69,9 +69,10 @@ impl AwakeCustomer {
             Step::Offer(offer) => {
                 let (mut offer, position) = (offer.clone(), self.context.view().position);
                 Box::pin(self.prepare_merge(&mut record, &mut offer)).await?;
-                match self.context.view().position == position {
-                    true => self.adopt(record, &offer),
-                    false => Ok(Answer::Busy.into()),
+                if self.context.view().position == position {
+                    self.adopt(record, &offer)
+                } else {
+                    Ok(Answer::Busy.into())
                 }
             }
             Step::Past(request) => Ok(Box::pin(self.past(request.clone())).await?.into()),
@@ -186,9 +187,10 @@ impl AwakeCustomer {
         if record.linking.revision < expected && record.linking.is_frozen() {
             return Ok(Answer::Busy.into());
         }
-        let theirs = match freeze.claim && offer.packed.is_empty() {
-            true => CustomerState::new(String::new(), Customer::new(merge.0.clone()), 0),
-            false => packed_from(&offer.packed)?,
+        let theirs = if freeze.claim && offer.packed.is_empty() {
+            CustomerState::new(String::new(), Customer::new(merge.0.clone()), 0)
+        } else {
+            packed_from(&offer.packed)?
         };
         let view = self.context.view();
         let audiences = view.workspace(&self.me.workspace).map(|w| &w.audiences);

@@ -199,10 +199,8 @@ impl AwakeCustomer {
             Some(known) if is_here && known.is_idle() && known.last_at < long_ago => known.clone(),
             _ => return Ok(Response::unchanged()),
         };
-        let active_at = match self.context.has(Feature::CustomerRetention) {
-            true => record.last_activity().0,
-            false => 0,
-        };
+        let active_at =
+            if self.context.has(Feature::CustomerRetention) { record.last_activity().0 } else { 0 };
         self.returning = remainder;
         let cause = Cause::Leave(stored::LeaveCause { expires, active_at, ..Default::default() });
         Ok(Response::Decision(self.draft(cause, record.customer)))

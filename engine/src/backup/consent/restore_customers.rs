@@ -132,10 +132,8 @@ fn change_of(
     let consent = each.iter().map(|c| c.resubscribed_at).min()?;
     let is_backdated =
         |c: &Consent| c.unsubscribed_at.is_none() && c.resubscribed_at < before.resubscribed_at;
-    let consent = match each.iter().any(is_backdated) {
-        true => consent,
-        false => consent.max(before.resubscribed_at),
-    };
+    let consent =
+        if each.iter().any(is_backdated) { consent } else { consent.max(before.resubscribed_at) };
     if (opt_out, consent) == (before.unsubscribed_at, before.resubscribed_at) {
         return None;
     }

@@ -187,9 +187,10 @@ fn restricted(before: &Principal, backup: &AccessState, later: &AccessState) -> 
             own.sources.clone_from(&theirs.sources);
         } else if !theirs.sources.is_empty() {
             let is_shared = |source: &String| theirs.sources.contains(source);
-            match own.sources.iter().any(is_shared) {
-                true => own.sources.retain(is_shared),
-                false => kept.disabled = true,
+            if own.sources.iter().any(is_shared) {
+                own.sources.retain(is_shared)
+            } else {
+                kept.disabled = true;
             }
         }
     }

@@ -62,9 +62,10 @@ impl Catalog {
 
     /// The most reservations that the cluster's level allows in flight.
     pub fn reservations_at_once(&self) -> usize {
-        match self.level.has(Feature::ReservationBatches) {
-            true => BATCH_RESERVATIONS,
-            false => SINGLE_RESERVATIONS,
+        if self.level.has(Feature::ReservationBatches) {
+            BATCH_RESERVATIONS
+        } else {
+            SINGLE_RESERVATIONS
         }
     }
 
@@ -81,9 +82,10 @@ impl Catalog {
             let batch = backlog.take(limit, |_| Some(1));
             let open = batch.iter().filter(|w| known(&w.request).is_none());
             let reservations: Vec<_> = open.map(|w| w.request.clone()).collect();
-            let changes = match is_batched && reservations.len() > 1 {
-                true => vec![Change::ReserveEntries(EntryReservations { reservations })],
-                false => reservations.into_iter().map(Change::ReserveEntry).collect(),
+            let changes = if is_batched && reservations.len() > 1 {
+                vec![Change::ReserveEntries(EntryReservations { reservations })]
+            } else {
+                reservations.into_iter().map(Change::ReserveEntry).collect()
             };
             let started = Instant::now();
             let commit = |change| self.commit(change, "", Vec::new(), turn.clone());

@@ -78,9 +78,10 @@ impl EventList {
     }
 
     pub(super) fn set_ready(&mut self, number: u64, is_ready: bool) {
-        match is_ready {
-            true => self.ready.insert(&number.to_be_bytes(), &[]),
-            false => self.ready.remove(&number.to_be_bytes()),
+        if is_ready {
+            self.ready.insert(&number.to_be_bytes(), &[])
+        } else {
+            self.ready.remove(&number.to_be_bytes())
         };
     }
 

@@ -35,9 +35,10 @@ impl CatalogState {
 
     pub(super) fn note_edits(&mut self, edits: impl IntoIterator<Item = Edit>) {
         for Edit { record, exists } in edits {
-            match exists || !record.text.is_empty() {
-                true => self.applied.put(record),
-                false => self.applied.remove(&(record.workspace, record.journey)),
+            if exists || !record.text.is_empty() {
+                self.applied.put(record)
+            } else {
+                self.applied.remove(&(record.workspace, record.journey))
             }
         }
     }

@@ -86,10 +86,7 @@ pub(super) fn compile(
 ) -> Result<Arc<Compiled>, String> {
     // `Known` lists no endpoints or templates, because references to them were checked when the version was published.
     let known = Known {
-        syntax: match version.liquid {
-            true => Syntax::Liquid,
-            false => Syntax::Placeholders,
-        },
+        syntax: if version.liquid { Syntax::Liquid } else { Syntax::Placeholders },
         time_zone: time_zone.clone(),
         locale: locale.clone(),
         ..Known::default()

@@ -89,9 +89,12 @@ impl<'a> Wanted<'a> {
         }
         if verdict.as_ref().is_none_or(|(how, _)| *how == RecordMatch::Mention) {
             let known = book.addresses().into_iter().find(|one| self.compare(one).is_some());
-            let earlier = known.map(|address| match book.is_recipient(&address) {
-                true => "a message was addressed to it",
-                false => "an earlier address",
+            let earlier = known.map(|address| {
+                if book.is_recipient(&address) {
+                    "a message was addressed to it"
+                } else {
+                    "an earlier address"
+                }
             });
             verdict = earlier.map(|why| (RecordMatch::Possible, why.to_owned())).or(verdict);
         }
@@ -186,9 +189,10 @@ impl<'a> Wanted<'a> {
         if listed.starts_with('+') && wanted.starts_with('+') {
             return self.forms.contains(&listed).then_some(Likeness::Same);
         }
-        Some(match listed.trim_start_matches('+') == wanted.trim_start_matches('+') {
-            true => Likeness::Same,
-            false => Likeness::SameNationally,
+        Some(if listed.trim_start_matches('+') == wanted.trim_start_matches('+') {
+            Likeness::Same
+        } else {
+            Likeness::SameNationally
         })
     }
 
@@ -338,9 +342,10 @@ enum Likeness {
 
 /// The part of a normalised address that all of its spellings share.
 fn stable_part(address: &str) -> &str {
-    match address.contains('@') {
-        true => address,
-        false => &address[address.len().saturating_sub(LAST_DIGITS)..],
+    if address.contains('@') {
+        address
+    } else {
+        &address[address.len().saturating_sub(LAST_DIGITS)..]
     }
 }
 

@@ -186,9 +186,10 @@ impl Ranges<'_> {
     /// fjall treats moved tables as one sorted run.
     fn shift(&self, from: u8, to: u8) -> Result<(), String> {
         let version = self.space.tree.current_version();
-        match version.level(from.into()).is_some_and(|level| level.is_disjoint()) {
-            true => self.run(MoveDown(from, to)),
-            false => self.merge(from, to),
+        if version.level(from.into()).is_some_and(|level| level.is_disjoint()) {
+            self.run(MoveDown(from, to))
+        } else {
+            self.merge(from, to)
         }
     }
 

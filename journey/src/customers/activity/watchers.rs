@@ -60,10 +60,7 @@ impl Watchers {
 
     /// A number that changes with the types and filters. It is 0 at a feature level that cannot store it.
     pub fn fingerprint(&self, level: u32) -> u64 {
-        match Feature::WholeHistory.is_available_at(level) {
-            true => self.hash.max(1),
-            false => 0,
-        }
+        if Feature::WholeHistory.is_available_at(level) { self.hash.max(1) } else { 0 }
     }
 
     /// Whether `activity` has been filled from history for exactly these types and filters.

@@ -229,12 +229,13 @@ fn read(text: &str, rules: Rules) -> Result<Audience, Vec<Problem>> {
 }
 
 fn name(text: &str) -> Result<String, String> {
-    match is_valid_name(text) {
-        true => Ok(text.to_owned()),
-        false => Err(format!(
+    if is_valid_name(text) {
+        Ok(text.to_owned())
+    } else {
+        Err(format!(
             "`{}` is not a valid name; use up to 32 lowercase letters, digits and underscores, starting with a letter",
             short(text)
-        )),
+        ))
     }
 }
 
@@ -248,8 +249,9 @@ fn includes_new(text: &str) -> Result<bool, String> {
 
 fn settle(text: &str) -> Result<Span, String> {
     let span = crate::wait::exact(text)?;
-    match (Span(0)..=MAX_SETTLE).contains(&span) {
-        true => Ok(span),
-        false => Err(format!("must be between 0s and {MAX_SETTLE}")),
+    if (Span(0)..=MAX_SETTLE).contains(&span) {
+        Ok(span)
+    } else {
+        Err(format!("must be between 0s and {MAX_SETTLE}"))
     }
 }

@@ -137,9 +137,10 @@ impl Collector for Fill {
     fn add_expired(&mut self, signal_type: &str, time: Time) {
         let tallies = self.tallies.iter_mut();
         for (measure, tally) in tallies.filter(|(measure, _)| measure.signal_type == signal_type) {
-            match measure.needs_each_signal() {
-                true => tally.gap = tally.gap.max(Some(time)),
-                false => measure.count(tally, None, time),
+            if measure.needs_each_signal() {
+                tally.gap = tally.gap.max(Some(time));
+            } else {
+                measure.count(tally, None, time)
             }
         }
     }

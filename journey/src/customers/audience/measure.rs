@@ -171,10 +171,7 @@ impl Measure {
 
     /// The slot for a signal that occurred at `time`. For `happened`, this is the time itself.
     pub(super) fn slot_of(&self, time: Time) -> i64 {
-        match self.is_total() {
-            true => time.0.div_euclid(self.width()),
-            false => time.0,
-        }
+        if self.is_total() { time.0.div_euclid(self.width()) } else { time.0 }
     }
 
     /// The first moment at which a slot no longer counts.
@@ -187,9 +184,10 @@ impl Measure {
     /// How many of a tally's oldest slots no longer count.
     fn expired(&self, tally: &Tally, now: Time) -> usize {
         let is_over = |slot: &(i64, i64)| self.end_of(slot.0).is_some_and(|end| end <= now);
-        match tally.slots.first().is_some_and(is_over) {
-            true => tally.slots.partition_point(is_over),
-            false => 0,
+        if tally.slots.first().is_some_and(is_over) {
+            tally.slots.partition_point(is_over)
+        } else {
+            0
         }
     }
 
@@ -295,9 +293,10 @@ impl Measure {
     /// The first time at which the customer's known history covers the measure's whole period.
     fn complete_from(&self, memberships: &Memberships) -> Option<Time> {
         let gap = memberships.tally(self.key).and_then(|tally| tally.gap);
-        let known_since = match self.options.includes_new {
-            true => Some(Time(i64::MIN)),
-            false => memberships.record().known_since,
+        let known_since = if self.options.includes_new {
+            Some(Time(i64::MIN))
+        } else {
+            memberships.record().known_since
         };
         let start = known_since.max(gap)?;
         Some(start.plus(self.period?))

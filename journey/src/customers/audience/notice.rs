@@ -92,10 +92,7 @@ impl Audiences {
 }
 
 pub(super) fn notice(audience: &str, entry: &Membership) -> Signal {
-    let kind = match entry.member {
-        true => joined(audience),
-        false => left(audience),
-    };
+    let kind = if entry.member { joined(audience) } else { left(audience) };
     Signal {
         id: format!("{kind}/{}", entry.since.0),
         source: SOURCE.to_owned(),

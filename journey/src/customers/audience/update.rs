@@ -275,9 +275,10 @@ fn cause_of_due(saved: &Saved, memberships: &Memberships, due: Time, drops_gap: 
     let joins = memberships.get(audience.key()).is_none_or(|entry| !entry.member);
     let mut measures = audience.measures().iter();
     let closes_gap = drops_gap || measures.any(|measure| measure.closes_gap(memberships, due));
-    match joins && closes_gap && audience.base.newest_rules() == Rules::Current {
-        true => Cause::Definition,
-        false => Cause::Live,
+    if joins && closes_gap && audience.base.newest_rules() == Rules::Current {
+        Cause::Definition
+    } else {
+        Cause::Live
     }
 }
 

@@ -45,10 +45,7 @@ impl Reader {
         }
         let Some(computed) = action.to.as_ref().filter(|to| !to.is_plain()) else {
             let fixed = action.to.as_ref().map_or("", |to| &to.source);
-            return match is_own_address(fixed, customer) {
-                true => Reader::Customer,
-                false => Reader::Other,
-            };
+            return if is_own_address(fixed, customer) { Reader::Customer } else { Reader::Other };
         };
         // Liquid tags can assign variables, whose names say nothing about whose address they hold.
         if computed.needs_liquid() && computed.source.contains("{%") {

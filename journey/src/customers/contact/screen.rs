@@ -225,9 +225,10 @@ impl Screen<'_> {
     ) -> Result<Option<String>, &'static str> {
         let scope = Scope::of_execution(self.customer, self.execution, self.now);
         if !action.kind.goes_to(Destination::Relay) {
-            return match has_old_address(version, defined, action, &scope) {
-                true => Err("the customer's address has changed"),
-                false => Ok(None),
+            return if has_old_address(version, defined, action, &scope) {
+                Err("the customer's address has changed")
+            } else {
+                Ok(None)
             };
         }
         let follows = |to: &&Template| !to.is_plain() && to.expressions().all(reads_only_customer);

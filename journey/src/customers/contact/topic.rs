@@ -93,9 +93,10 @@ pub fn check_name(name: &str) -> Result<(), String> {
 
 /// The timeline's reason for skipping a message on a topic that the customer has left, or has never subscribed to.
 pub fn skip_reason(topic: &str, has_left: bool) -> String {
-    match has_left {
-        true => format!("the recipient has unsubscribed from the topic `{topic}`"),
-        false => format!("the customer has not subscribed to the topic `{topic}`"),
+    if has_left {
+        format!("the recipient has unsubscribed from the topic `{topic}`")
+    } else {
+        format!("the customer has not subscribed to the topic `{topic}`")
     }
 }
 

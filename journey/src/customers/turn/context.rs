@@ -120,9 +120,10 @@ impl Context<'_> {
         let departures =
             audiences.earlier_departures(self.catalog, record, self.fetched.fill.as_ref())?;
         if departures.is_some() || self.is_behind(record, input) {
-            let fill = match audiences.is_empty() || audiences.is_current(&customer) {
-                true => Fill::default(),
-                false => self.fetched.fill.clone().ok_or(Need::Fill)?,
+            let fill = if audiences.is_empty() || audiences.is_current(&customer) {
+                Fill::default()
+            } else {
+                self.fetched.fill.clone().ok_or(Need::Fill)?
             };
             audiences.catch_up(Arc::make_mut(&mut customer), fill, self.moment.at);
         }

@@ -150,12 +150,13 @@ fn waiting(
     let may_enter = !signal.history && live.starts_on(&signal.kind) && runs().next().is_some();
     // For a signal resent after a restore, use its event time as the original arrival time, but never order it before
     // an existing run or a queued signal.
-    let arrival = match catalog.holds_timers(journey) {
-        true => runs()
+    let arrival = if catalog.holds_timers(journey) {
+        runs()
             .map(|run| run.started.occurred)
             .chain(customer.waiting_for(journey).map(|w| w.at))
-            .fold(occurred, Time::max),
-        false => at,
+            .fold(occurred, Time::max)
+    } else {
+        at
     };
     let waiting = Waiting {
         journey: journey.to_owned(),

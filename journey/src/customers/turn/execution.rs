@@ -85,9 +85,10 @@ pub(super) fn prepare(
             let named = runs.filter(|r| key.run == 0 || r.run == key.run);
             let named = named.max_by_key(|r| r.run);
             if let Some(Run { run, .. }) = named.filter(|r| !r.is_active()) {
-                let why = match command.what.may_follow_the_end() {
-                    true => " and has no failed actions left",
-                    false => ": commands apply only to active or held executions",
+                let why = if command.what.may_follow_the_end() {
+                    " and has no failed actions left"
+                } else {
+                    ": commands apply only to active or held executions"
                 };
                 return refused(format!("run {run} of journey {journey} has ended{why}"));
             }
@@ -104,9 +105,10 @@ pub(super) fn prepare(
         && unsettled(run).is_some_and(|e| !migration.selects(context.workspace, e))
     {
         let (from, share) = (migration.from, migration.share);
-        return refused(match version == from {
-            true => format!("the customer is not in the {share}% share"),
-            false => format!("the execution is on version {version}, not on version {from}"),
+        return refused(if version == from {
+            format!("the customer is not in the {share}% share")
+        } else {
+            format!("the execution is on version {version}, not on version {from}")
         });
     }
     // Backfill the activity summary for a migration, whose target may watch other signals, and for a record from before

@@ -79,9 +79,10 @@ impl Queue<'_> {
                     *last_urgent.get_or_insert_with(|| queue.iter().rposition(is_urgent))
                         > Some(index as usize)
                 };
-                let is_ready = match *is_delayed {
-                    true => is_urgent(waiting),
-                    false => !is_early(version, customer, run, waiting),
+                let is_ready = if *is_delayed {
+                    is_urgent(waiting)
+                } else {
+                    !is_early(version, customer, run, waiting)
                 };
                 if is_ready || (waiting.entry.is_some() && is_overtaken()) {
                     step.received.push(run.run_hash());
@@ -135,9 +136,10 @@ pub fn is_catching_up(
 /// The delay caused by pausing is the visit's processing time minus its event time. The start of the run is used instead for
 /// journey-wide timers, and if the visit's event time is later than `arrival`.
 pub(crate) fn unpaused_due(run: &Execution, timer: &Timer, arrival: Time) -> Time {
-    let began = match timer.visit == 0 || arrival < run.visit.began.occurred {
-        true => &run.started,
-        false => &run.visit.began,
+    let began = if timer.visit == 0 || arrival < run.visit.began.occurred {
+        &run.started
+    } else {
+        &run.visit.began
     };
     let delay = if arrival <= began.at { began.at.since(began.occurred).0 } else { 0 };
     timer.due.plus(Span(-delay))

@@ -205,9 +205,10 @@ fn render(
 /// The formatting settings for an action. The customer's time zone and language apply only if it may be a message to
 /// them.
 fn base_for<'b>(action: &Action, base: &'b Base, scope: &Scope<'_>) -> Cow<'b, Base> {
-    match action.kind.can_be_message() && !is_internal(action, scope.customer) {
-        true => Cow::Borrowed(base),
-        false => Cow::Owned(base.clone().for_staff()),
+    if action.kind.can_be_message() && !is_internal(action, scope.customer) {
+        Cow::Borrowed(base)
+    } else {
+        Cow::Owned(base.clone().for_staff())
     }
 }
 

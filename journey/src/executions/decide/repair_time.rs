@@ -75,9 +75,10 @@ impl<'a> DecisionBuilder<'a> {
             };
             // Nothing records that a journey deadline has fired. It would have ended the execution or moved it, so
             // infer it from a visit that began after the due time.
-            let has_fired = match is_of_stage {
-                true => state.patterns.contains_key(place),
-                false => deadline.to.is_some() && began >= due,
+            let has_fired = if is_of_stage {
+                state.patterns.contains_key(place)
+            } else {
+                deadline.to.is_some() && began >= due
             };
             if has_fired && due > self.at && !pins::holds(state, place, due) {
                 patterns.insert(pinned_key(place), pins::pin(due, None));

@@ -37,10 +37,7 @@ pub fn losses(versions: Versions<'_>, stage: &str) -> Vec<String> {
     let awaited_after = awaited(new, versions.counterpart(stage));
     found.extend(awaited_after.difference(&awaited_before).filter_map(|kind| {
         let (audience, joins) = notice_of(kind)?;
-        let (key, already) = match joins {
-            true => ("joins", "in"),
-            false => ("leaves", "outside"),
-        };
+        let (key, already) = if joins { ("joins", "in") } else { ("leaves", "outside") };
         Some(format!(
             "`{key}: {audience}` is new in version {}, and does not fire for customers who are already {already} the \
              audience; to move them too, add a rule with `in_audience({audience})`",

@@ -67,10 +67,7 @@ impl Builder<'_> {
 
     fn notice(&mut self, name: &Slug, joined: bool) -> String {
         self.audience(&name.text, &name.place);
-        let kind = match joined {
-            true => audience::joined(&name.text),
-            false => audience::left(&name.text),
-        };
+        let kind = if joined { audience::joined(&name.text) } else { audience::left(&name.text) };
         self.listens.insert(kind.clone());
         kind
     }

@@ -17,10 +17,7 @@ impl Builder<'_> {
         let is_address = is_address && !text.ends_with('\'');
         let is_text = is_address || text.contains("{{") || text.contains("{%");
         let prose = Prose {
-            text: match is_text {
-                true => text.to_owned(),
-                false => format!("{{{{ {text} }}}}"),
-            },
+            text: if is_text { text.to_owned() } else { format!("{{{{ {text} }}}}") },
             place: written.place.clone(),
         };
         let owner = self.template(&prose)?;

@@ -141,9 +141,10 @@ impl Builder<'_> {
                 if let Some(merge_tag) = &template.merge_tag {
                     let (place, message) = self.locate(prose, merge_tag);
                     let help = "ignore this if the receiver fills in the tag";
-                    match self.texts.in_email {
-                        true => self.problems.error(&place, message),
-                        false => self.problems.warning(&place, message, help),
+                    if self.texts.in_email {
+                        self.problems.error(&place, message)
+                    } else {
+                        self.problems.warning(&place, message, help)
                     }
                 }
                 Some(template)

@@ -127,10 +127,7 @@ impl<'a> Eval<'a> {
     /// Evaluates an operand that must be a number.
     fn number(&mut self, node: &'a Node) -> Out<'a> {
         let value = self.amount(node)?;
-        match self.is_lenient {
-            true => lenient::number(node, value),
-            false => Ok(value),
-        }
+        if self.is_lenient { lenient::number(node, value) } else { Ok(value) }
     }
 
     /// Evaluates a node whose value is used as a number.
@@ -144,10 +141,13 @@ impl<'a> Eval<'a> {
     fn added(&mut self, node: &'a Node, value: Cow<'a, Value>) -> Out<'a> {
         match node {
             _ if !self.is_lenient || !matches!(*value, Value::String(_)) => Ok(value),
-            Node::If(parts) => match self.condition(&parts[0], "?")? {
-                true => self.added(&parts[1], value),
-                false => self.added(&parts[2], value),
-            },
+            Node::If(parts) => {
+                if self.condition(&parts[0], "?")? {
+                    self.added(&parts[1], value)
+                } else {
+                    self.added(&parts[2], value)
+                }
+            }
             Node::Binary(Op::Add, sides) if lenient::is_data(node) => {
                 let (left, right) = (self.amount(&sides[0])?, self.amount(&sides[1])?);
                 match reading::number(&left).zip(reading::number(&right)) {
@@ -165,17 +165,15 @@ impl<'a> Eval<'a> {
     /// Evaluates an operand. In lenient mode, empty text counts as missing.
     fn filled(&mut self, node: &'a Node) -> Out<'a> {
         let value = self.eval(node)?;
-        match self.is_lenient {
-            true => lenient::filled(node, value),
-            false => Ok(value),
-        }
+        if self.is_lenient { lenient::filled(node, value) } else { Ok(value) }
     }
 
     fn operation(&mut self, op: Op, sides: &'a [Node; 2]) -> Out<'a> {
         let [left, right] = sides;
-        let values = match self.is_lenient && !sides.iter().any(lenient::names_null) {
-            true => (self.eval(left), self.eval(right)),
-            false => (self.eval_nullable(left), self.eval_nullable(right)),
+        let values = if self.is_lenient && !sides.iter().any(lenient::names_null) {
+            (self.eval(left), self.eval(right))
+        } else {
+            (self.eval_nullable(left), self.eval_nullable(right))
         };
         let [left, right] = match values {
             (Ok(a), Ok(b))

@@ -97,10 +97,7 @@ impl Part {
 /// result.
 fn add(a: f64, b: f64) -> f64 {
     let sum = a + b;
-    match sum.abs() < a.abs() * 1e-13 {
-        true => 0.0,
-        false => sum,
-    }
+    if sum.abs() < a.abs() * 1e-13 { 0.0 } else { sum }
 }
 
 #[cfg(test)]

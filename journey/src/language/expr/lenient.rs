@@ -48,10 +48,7 @@ pub(super) fn number<'a>(node: &Node, value: Cow<'a, Value>) -> Out<'a> {
 
 /// Treats a blank value, such as an empty CSV cell, as missing.
 pub(super) fn filled<'a>(node: &Node, value: Cow<'a, Value>) -> Out<'a> {
-    match is_blank(&value) {
-        true => Err(Miss::Unknown(vec![node.written()])),
-        false => Ok(value),
-    }
+    if is_blank(&value) { Err(Miss::Unknown(vec![node.written()])) } else { Ok(value) }
 }
 
 /// Whether a value is a formatted amount such as `0,00` or `$40`. Comparing it as a plain string

@@ -100,9 +100,8 @@ impl Observer<'_> {
             |value: &Option<Value>| !matches!(value, None | Some(Value::List(_) | Value::Map(_)));
         let quote = is_scalar(&actual) && is_scalar(&other) && is_text(&actual) != is_text(&other);
         let is_null = matches!(actual, Some(Value::Null));
-        let state = |actual: &str| match is_null {
-            true => "has no value".to_owned(),
-            false => format!("is `{actual}`"),
+        let state = |actual: &str| {
+            if is_null { "has no value".to_owned() } else { format!("is `{actual}`") }
         };
         let actual = actual.map(|value| display(&value, quote));
         let other = other.map(|value| display(&value, quote));

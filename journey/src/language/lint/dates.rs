@@ -41,9 +41,10 @@ pub(crate) fn lint(
                 }
                 _ => continue,
             };
-            let effect = match way.skips_past {
-                true => "nobody takes this transition",
-                false => "customers take this transition without waiting",
+            let effect = if way.skips_past {
+                "nobody takes this transition"
+            } else {
+                "customers take this transition without waiting"
             };
             if let Some(date) = date {
                 problems.warning(&written.place, format!("{date} has passed, so {effect}"), help);

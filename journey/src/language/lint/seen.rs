@@ -185,9 +185,12 @@ impl<'a> Lint<'a> {
             [root, field @ ..] if root == "customer" => has_text(&self.seen.customer, field),
             [root, data, field @ ..] if root == "signal" && data == "data" => {
                 let own = self.types_of_rule(place);
-                let is_used = |kind: &String| match own.is_empty() {
-                    true => self.compiled.listens.contains(kind),
-                    false => own.contains(kind.as_str()),
+                let is_used = |kind: &String| {
+                    if own.is_empty() {
+                        self.compiled.listens.contains(kind)
+                    } else {
+                        own.contains(kind.as_str())
+                    }
                 };
                 types.any(|(kind, fields)| is_used(kind) && has_text(fields, field))
             }

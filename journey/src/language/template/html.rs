@@ -67,10 +67,7 @@ impl<'a> Tag<'a> {
                 continue;
             };
             let before = &self.source[copied..attribute.span.start];
-            rewritten.push_str(match replacement.is_empty() {
-                true => before.trim_end(),
-                false => before,
-            });
+            rewritten.push_str(if replacement.is_empty() { before.trim_end() } else { before });
             rewritten.push_str(&replacement);
             copied = attribute.span.end;
         }

@@ -112,9 +112,10 @@ impl Printed {
     /// Escapes the value for HTML text or a quoted attribute.
     pub fn in_html(&self) -> String {
         let escape = if self.encoded.html { escape_once } else { escape_html };
-        match self.encoded.breaks {
-            true => escape(&self.text.replace("<br />\n", "\n").replace("<br />", "\n")),
-            false => escape(&self.text),
+        if self.encoded.breaks {
+            escape(&self.text.replace("<br />\n", "\n").replace("<br />", "\n"))
+        } else {
+            escape(&self.text)
         }
     }
 

@@ -109,9 +109,10 @@ impl Template {
 
     /// A warning and a hint, if the template has a merge tag that only some SMTP relays fill in.
     pub fn relay_tag(&self) -> Option<(String, String)> {
-        let tag = match self.needs_liquid {
-            true => liquid::relay_tag(&self.source),
-            false => spans(&self.source).find_map(|span| foreign::relay_tag(span.text)),
+        let tag = if self.needs_liquid {
+            liquid::relay_tag(&self.source)
+        } else {
+            spans(&self.source).find_map(|span| foreign::relay_tag(span.text))
         }?;
         Some((
             format!("`{}` is sent as written", crate::problem::short(tag)),

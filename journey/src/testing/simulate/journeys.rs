@@ -43,10 +43,7 @@ impl Catalog for Journeys {
     }
 
     fn state(&self, journey: &str) -> JourneyState {
-        match self.pause(journey).entries_wait {
-            true => JourneyState::Held,
-            false => JourneyState::Active,
-        }
+        if self.pause(journey).entries_wait { JourneyState::Held } else { JourneyState::Active }
     }
 
     fn pause(&self, journey: &str) -> Pause {

@@ -60,9 +60,10 @@ impl Simulation<'_> {
             return Ok(());
         }
         exceeds_limits(&ours, &theirs).map_or(Ok(()), Err)?;
-        let sides = match self.settings()?.keeps_key(&ours.key, &theirs.key) {
-            true => [&theirs.key, &ours.key],
-            false => [&ours.key, &theirs.key],
+        let sides = if self.settings()?.keeps_key(&ours.key, &theirs.key) {
+            [&theirs.key, &ours.key]
+        } else {
+            [&ours.key, &theirs.key]
         };
         self.join(sides, None, Some(into));
         self.deliver();

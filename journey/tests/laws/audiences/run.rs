@@ -28,9 +28,10 @@ static JOURNEYS: LazyLock<Vec<Arc<Compiled>>> = LazyLock::new(|| {
     let rules = NAMES.map(|name| (name, format!("joins: {name}")));
     let renewal = ("renewal", "date: customer.renews, every: month".to_owned());
     let journey = |(name, rule): (&str, String)| {
-        let exit = match NAMES.contains(&name) {
-            true => format!("exit: [{{ leaves: {name} }}]"),
-            false => String::new(),
+        let exit = if NAMES.contains(&name) {
+            format!("exit: [{{ leaves: {name} }}]")
+        } else {
+            String::new()
         };
         let text = format!(
             "journey: {name}\nreentry: {{ mode: after_exit }}\nentry: [{{ {rule}, per_day: {PER_DAY} }}]\n{exit}\n\

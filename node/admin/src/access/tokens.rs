@@ -86,10 +86,7 @@ fn lifetime(seconds: u64, never: bool, default: Option<i64>) -> Result<Option<i6
 
 /// The person who is responsible for a new token, if the cluster can store that.
 fn issuer(api: &ApiContext, call: &CallContext, state: &AccessState) -> u64 {
-    match api.catalog.level().has(Feature::Offboarding) {
-        true => call.caller.issuer(state),
-        false => 0,
-    }
+    if api.catalog.level().has(Feature::Offboarding) { call.caller.issuer(state) } else { 0 }
 }
 
 /// Creates the record of the token `secret`.

@@ -69,9 +69,10 @@ impl Archive {
         match Location::parse(place).map_err(BackupError::Usage)? {
             Location::Folder(dir) => {
                 let name = dir.display().to_string();
-                let there = match create {
-                    true => std::fs::DirBuilder::new().recursive(true).mode(0o700).create(&dir),
-                    false => std::fs::read_dir(&dir).map(drop),
+                let there = if create {
+                    std::fs::DirBuilder::new().recursive(true).mode(0o700).create(&dir)
+                } else {
+                    std::fs::read_dir(&dir).map(drop)
                 };
                 there.map_err(|e| BackupError::Store(format!("{name}: {e}")))?;
                 let store = LocalFileSystem::new_with_prefix(&dir).map_err(BackupError::store)?;
@@ -201,9 +202,12 @@ impl Archive {
         &self,
         name: &str,
     ) -> Result<Option<M>, BackupError> {
-        let decrypt = |file: Bytes| match age::is_encrypted(&file) {
-            true => self.keys.decrypt(name, &file).map(Bytes::from),
-            false => Ok(file),
+        let decrypt = |file: Bytes| {
+            if age::is_encrypted(&file) {
+                self.keys.decrypt(name, &file).map(Bytes::from)
+            } else {
+                Ok(file)
+            }
         };
         let file = match self.read(name).await.and_then(decrypt) {
             Err(BackupError::Damaged(_)) => return Ok(None),
@@ -255,9 +259,10 @@ impl Archive {
                 object.name
             )));
         }
-        match object.name.ends_with(ENCRYPTED_PAGES) {
-            true => self.keys.decrypt(&object.name, &bytes).map(Bytes::from),
-            false => Ok(bytes),
+        if object.name.ends_with(ENCRYPTED_PAGES) {
+            self.keys.decrypt(&object.name, &bytes).map(Bytes::from)
+        } else {
+            Ok(bytes)
         }
     }
 

@@ -98,9 +98,10 @@ pub(super) fn verify(
         }
     }
     for ((hook, is_theirs), count) in counts {
-        let (total, what) = match is_theirs {
-            true => (&mut found.remains, "with their data"),
-            false => (&mut found.mentions, "that are newer or may be someone else's"),
+        let (total, what) = if is_theirs {
+            (&mut found.remains, "with their data")
+        } else {
+            (&mut found.mentions, "that are newer or may be someone else's")
         };
         *total += count;
         found.notes.push(format!("events of hook {hook} {what}: {count}"));

@@ -155,9 +155,10 @@ async fn keys_of(
     call: &CallContext,
     id: &str,
 ) -> Result<Vec<Identifier>, Status> {
-    let key = match id == subject.id() {
-        true => subject.identifier.clone(),
-        false => subject.scan("")?.key_of(call, id).await?.ok_or_else(changed)?,
+    let key = if id == subject.id() {
+        subject.identifier.clone()
+    } else {
+        subject.scan("")?.key_of(call, id).await?.ok_or_else(changed)?
     };
     if !is_on(subject.api, subject.workspace) {
         return Ok(vec![key]);

@@ -90,10 +90,8 @@ fn extend(list: &mut Vec<String>, more: &[String]) {
 pub(super) fn hashes(state: &CatalogState, workspace: &str, address: &str) -> Vec<String> {
     let listed = state.suppressions_of(workspace, address).into_iter().map(|entry| entry.address);
     let forms = listed.chain(state.listed_form(workspace, address)).chain([address.to_owned()]);
-    let hash = |form: String| match is_hashed(&form) {
-        true => form,
-        false => hashed_address(workspace, &form),
-    };
+    let hash =
+        |form: String| if is_hashed(&form) { form } else { hashed_address(workspace, &form) };
     forms.map(hash).collect()
 }
 
@@ -128,9 +126,10 @@ pub(super) fn absorb(erasure: &mut Erasure, found: &Found, state: &CatalogState)
             keep_emails(erasure, id, &customer.emails);
         }
         let has_opted_out = customer.opted_out_at != 0 || !customer.opted_out.is_empty();
-        let choice = match has_opted_out {
-            true => Some((LEFT, customer.opted_out_at)),
-            false => customer.consented_at.map(|at| (JOINED, at)),
+        let choice = if has_opted_out {
+            Some((LEFT, customer.opted_out_at))
+        } else {
+            customer.consented_at.map(|at| (JOINED, at))
         };
         if let Some((id, (reason, at))) = RecordId::parse(id).zip(choice)
             && (has_opted_out || state.needs_consent(&erasure.workspace, id, &customer.emails))

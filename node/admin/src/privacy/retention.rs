@@ -107,9 +107,10 @@ async fn change(
             );
         }
         let text = (days > 0).then(|| format!("{days} days"));
-        Ok(match erases_more {
-            true => Some(settings::save(state, space, setting, text)),
-            false => settings::change(state, space, setting, text),
+        Ok(if erases_more {
+            Some(settings::save(state, space, setting, text))
+        } else {
+            settings::change(state, space, setting, text)
         })
     };
     let changed = api.catalog.change_unviewed(by, call.left(), prepare).await;

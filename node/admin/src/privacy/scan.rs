@@ -198,11 +198,10 @@ pub(super) async fn at_owner(
         let identifier = identifier_from(request.identifier.unwrap_or_default());
         let definitions = Definitions { workspace: &workspace, state: &state, view: &view };
         let wanted = Wanted::new(definitions, &identifier);
-        let found = match request.scan {
-            true => {
-                scan_replica(&shard, &workspace, &wanted, request.after, Instant::now() + SLICE)
-            }
-            false => examine(&shard, &workspace, &wanted, &request.records),
+        let found = if request.scan {
+            scan_replica(&shard, &workspace, &wanted, request.after, Instant::now() + SLICE)
+        } else {
+            examine(&shard, &workspace, &wanted, &request.records)
         };
         found.map_err(|error| unreadable(&error))
     })

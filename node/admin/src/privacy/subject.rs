@@ -226,9 +226,10 @@ impl<'a> Subject<'a> {
         if !record.exists {
             return Ok(None);
         }
-        let key = match record.pointer.is_empty() {
-            true => identifier_to(&self.identifier),
-            false => self.key_behind(call, &self.identifier).await?,
+        let key = if record.pointer.is_empty() {
+            identifier_to(&self.identifier)
+        } else {
+            self.key_behind(call, &self.identifier).await?
         };
         let record = FoundRecord {
             key: Some(key),

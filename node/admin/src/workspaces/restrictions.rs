@@ -47,9 +47,10 @@ impl WorkspacesService {
             }
             Ok(record)
         };
-        let record = match request.dry_run {
-            true => restrict(&self.api.catalog.state())?,
-            false => (self.put(call, &request.actor, Kind::Restrictions, restrict)).await?,
+        let record = if request.dry_run {
+            restrict(&self.api.catalog.state())?
+        } else {
+            (self.put(call, &request.actor, Kind::Restrictions, restrict)).await?
         };
         let api = self.api.clone();
         reading(move || {
@@ -79,9 +80,10 @@ fn apply(
                 return Err(too_many());
             }
             let read = |text: &String| {
-                let entry = match text.len() <= ENTRY_BYTES {
-                    true => normalize(text.trim()),
-                    false => Err(format!("expected at most {ENTRY_BYTES} bytes")),
+                let entry = if text.len() <= ENTRY_BYTES {
+                    normalize(text.trim())
+                } else {
+                    Err(format!("expected at most {ENTRY_BYTES} bytes"))
                 };
                 entry.map_err(|why| format!("{:?} is not valid: {why}", short(text)))
             };

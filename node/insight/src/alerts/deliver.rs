@@ -59,10 +59,8 @@ impl Content {
 
     fn of_alert(api: &ApiContext, workspace: &str, alert: &Alert, resolved: bool) -> Content {
         let alert = describe(&api.catalog.state(), workspace, alert);
-        let (event, label) = match resolved {
-            true => ("alert.resolved", "Resolved"),
-            false => ("alert.fired", "Alert"),
-        };
+        let (event, label) =
+            if resolved { ("alert.resolved", "Resolved") } else { ("alert.fired", "Alert") };
         let fields = json!({
             "id": alert.id, "kind": kind_name(alert.kind()), "subject": alert.subject, "title": alert.title,
             "description": alert.description, "count": alert.count, "peak": alert.peak, "threshold": alert.threshold,

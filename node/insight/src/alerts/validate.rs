@@ -113,11 +113,10 @@ fn check_subject(view: Option<&WorkspaceView>, rule: &AlertRule) -> Result<(), S
             let versions = journey(group)?.versions.values();
             let compiled = versions.filter_map(|version| version.compiled.as_ref().ok());
             let mut stages = compiled.flat_map(|compiled| &compiled.stages);
-            match stages.any(|s| s.name == stage && s.stalled_after.is_some()) {
-                true => Ok(()),
-                false => {
-                    Err(format!("journey {group} has no stage {stage:?} with `stalled_after`"))
-                }
+            if stages.any(|s| s.name == stage && s.stalled_after.is_some()) {
+                Ok(())
+            } else {
+                Err(format!("journey {group} has no stage {stage:?} with `stalled_after`"))
             }
         }
         (AlertKind::Stalled | AlertKind::Overrides, _) => journey(subject).map(drop),
@@ -126,18 +125,20 @@ fn check_subject(view: Option<&WorkspaceView>, rule: &AlertRule) -> Result<(), S
             Err("this kind of rule needs no subject".to_owned())
         }
         (AlertKind::Failures, Some(name)) if group == "endpoint" => {
-            match view.is_some_and(|view| view.endpoints.contains_key(name)) {
-                true => Ok(()),
-                false => Err(notify::no_endpoint(name)),
+            if view.is_some_and(|view| view.endpoints.contains_key(name)) {
+                Ok(())
+            } else {
+                Err(notify::no_endpoint(name))
             }
         }
         (AlertKind::Failures, _) => {
             let is_kind = ActionKind::named(subject).is_some_and(|kind| !kind.has_endpoint());
-            match is_kind || subject == "endpoint" {
-                true => Ok(()),
-                false => Err(format!(
+            if is_kind || subject == "endpoint" {
+                Ok(())
+            } else {
+                Err(format!(
                     "{subject:?} is not a destination; expected endpoint, endpoint/NAME, email, call, task or signal"
-                )),
+                ))
             }
         }
         _ if subject.contains(|c: char| c.is_whitespace() || c == '*') => {

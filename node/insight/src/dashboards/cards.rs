@@ -70,9 +70,10 @@ fn scope(plan: &Plan) -> String {
         }
         (PeriodOf::Starts, _) => format!("started {period}"),
     };
-    match card.filter.is_empty() && card.conditions.is_empty() && plan.setting.filters.is_empty() {
-        true => selected,
-        false => format!("{selected}, filtered"),
+    if card.filter.is_empty() && card.conditions.is_empty() && plan.setting.filters.is_empty() {
+        selected
+    } else {
+        format!("{selected}, filtered")
     }
 }
 
@@ -94,10 +95,8 @@ fn noun(plan: &Plan) -> &'static str {
 /// A step in words, such as `paid (amount at least 100)`.
 fn step_title(plan: &Plan, step: &Step) -> String {
     let titles = Vec::from_iter(step.activities().iter().map(|name| plan.title(name)));
-    let activities = match titles.is_empty() {
-        true => "any activity".to_owned(),
-        false => titles.join(" or "),
-    };
+    let activities =
+        if titles.is_empty() { "any activity".to_owned() } else { titles.join(" or ") };
     match step.conditions() {
         Some(conditions) => format!("{activities} ({})", conditions.describe()),
         None => activities,

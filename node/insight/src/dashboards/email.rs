@@ -182,9 +182,10 @@ fn selection(headings: &[&CardHeading], limit: usize) -> Vec<usize> {
     if count <= limit {
         return (0..count).collect();
     }
-    match headings.iter().any(|one| one.kind() == CardHeadingKind::Time) {
-        true => (count - limit..count).collect(),
-        false => (0..limit - 1).chain([count - 1]).collect(),
+    if headings.iter().any(|one| one.kind() == CardHeadingKind::Time) {
+        (count - limit..count).collect()
+    } else {
+        (0..limit - 1).chain([count - 1]).collect()
     }
 }
 

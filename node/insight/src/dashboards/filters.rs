@@ -70,9 +70,10 @@ pub(super) fn select(
         let Some(at) = filters.iter().position(|filter| filter.title == one.title) else {
             let title: String = one.title.chars().take(60).collect();
             let titles = Vec::from_iter(filters.iter().map(|filter| filter.title.as_str()));
-            let advice = match titles.is_empty() {
-                true => "add it to `filters` in the dashboard's file".to_owned(),
-                false => format!("use one of {}", titles.join(", ")),
+            let advice = if titles.is_empty() {
+                "add it to `filters` in the dashboard's file".to_owned()
+            } else {
+                format!("use one of {}", titles.join(", "))
             };
             return Err(format!("the dashboard has no filter {title:?}; {advice}"));
         };

@@ -82,9 +82,10 @@ impl DashboardsService {
             workspace: space.to_owned(),
             journey: name.clone(),
             text: request.text.clone(),
-            signal_types: match self.api.catalog.level().has(Feature::Recording) {
-                true => recording::signal_types(&dashboard),
-                false => Vec::new(),
+            signal_types: if self.api.catalog.level().has(Feature::Recording) {
+                recording::signal_types(&dashboard)
+            } else {
+                Vec::new()
             },
             actor: by.to_owned(),
             ..Default::default()

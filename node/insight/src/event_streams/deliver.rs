@@ -143,9 +143,10 @@ impl Delivery {
         if std::mem::replace(&mut self.revisions, revisions) != revisions {
             (self.failures, self.not_before) = (0, None);
         }
-        let limit = match self.is_due(Instant::now() + ROUND) && may_send(api, record) {
-            true => PAGE_CHANGES.max(ROUND_CHANGES / u32::from(api.shards.count())),
-            false => PAGE_CHANGES,
+        let limit = if self.is_due(Instant::now() + ROUND) && may_send(api, record) {
+            PAGE_CHANGES.max(ROUND_CHANGES / u32::from(api.shards.count()))
+        } else {
+            PAGE_CHANGES
         };
         order::read(api, record, &self.progress.cursor, limit).await
     }
@@ -179,9 +180,10 @@ impl Delivery {
                 let known = self.progress.last_gap.replace(gap);
                 self.progress.gaps += u64::from(known.is_none_or(|known| known.since != gap.since));
             }
-            let is_done = match batch.events.is_empty() && batch.gap.is_none() {
-                true => batch.changes > 0,
-                false => is_open && self.post(api, record, &batch).await,
+            let is_done = if batch.events.is_empty() && batch.gap.is_none() {
+                batch.changes > 0
+            } else {
+                is_open && self.post(api, record, &batch).await
             };
             if !is_done {
                 has_advanced = false;

@@ -70,9 +70,10 @@ impl StreamsService {
         let obstacle = validate::obstacle(api, space, &settings.endpoint);
         let (name, now) = (settings.name.clone(), clock::wall().0);
         let exists = api.catalog.state().event_streams.get(space, &name).is_some();
-        let origin = match exists || rehearsal::is_active() {
-            true => Vec::new(),
-            false => shard::positions(api, call, space, None).await?.0,
+        let origin = if exists || rehearsal::is_active() {
+            Vec::new()
+        } else {
+            shard::positions(api, call, space, None).await?.0
         };
         let prepare = |state: &CatalogState| {
             let record = match state.event_streams.get(space, &name) {

@@ -32,10 +32,7 @@ pub(super) fn describe(catalog: &CatalogState, record: &CatalogEventStream) -> E
         state: state.into(),
         created_at: record.created_at,
         actor: record.actor.clone(),
-        lag_ms: match progress.has_backlog {
-            true => age_ms.max(1).unsigned_abs(),
-            false => 0,
-        },
+        lag_ms: if progress.has_backlog { age_ms.max(1).unsigned_abs() } else { 0 },
         delivered: progress.delivered,
         delivered_at: progress.delivered_at,
         last_error: progress.last_error,

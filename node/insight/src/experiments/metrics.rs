@@ -251,8 +251,11 @@ fn results(groups: &[v1::ExperimentGroup], counts: &[Counts]) -> Vec<v1::Experim
 fn is_behind(metric: &v1::ExperimentMetric, winner: &str) -> bool {
     let own = metric.groups.iter().find(|group| group.group == winner);
     let mut means = metric.groups.iter().filter_map(|group| group.mean);
-    own.and_then(|own| own.mean).is_some_and(|own| match metric.lower_is_better {
-        true => means.any(|other| other < own),
-        false => means.any(|other| other > own),
+    own.and_then(|own| own.mean).is_some_and(|own| {
+        if metric.lower_is_better {
+            means.any(|other| other < own)
+        } else {
+            means.any(|other| other > own)
+        }
     })
 }

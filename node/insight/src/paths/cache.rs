@@ -142,9 +142,10 @@ impl PathCache {
             return;
         }
         self.tables.lock().retain(|(_, other)| {
-            let is_covered = match other.key == table.key {
-                true => table.needs.covers(&other.needs),
-                false => other.key.workspace == table.key.workspace && table.key.fallback.is_none(),
+            let is_covered = if other.key == table.key {
+                table.needs.covers(&other.needs)
+            } else {
+                other.key.workspace == table.key.workspace && table.key.fallback.is_none()
             };
             !is_covered || Arc::ptr_eq(other, table)
         });

@@ -146,9 +146,10 @@ impl PathsService {
             let named = keys.variables.iter().map(|text| (text.clone(), text.clone()));
             sources(named.collect(), "keys.variables").await?;
         }
-        let (shards, missing_shards) = match call.forwarded {
-            true => scan::pages(&self.api, &call, &request).await?,
-            false => scan::whole(&self.api, &call, request.clone()).await?,
+        let (shards, missing_shards) = if call.forwarded {
+            scan::pages(&self.api, &call, &request).await?
+        } else {
+            scan::whole(&self.api, &call, request.clone()).await?
         };
         Ok(v1::TracesResponse {
             shards,

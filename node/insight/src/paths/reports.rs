@@ -246,10 +246,7 @@ async fn prepare(
         return Err(errors::invalid_field("config", "a report can use at most 100 properties"));
     }
     let view = View {
-        titles: match is_stages {
-            false => titles::list(api, space).titles.into(),
-            true => Vec::new().into(),
-        },
+        titles: if is_stages { Vec::new().into() } else { titles::list(api, space).titles.into() },
         // A definition refers to types, and shows their titles itself.
         show_titles: definition.is_none() && !is_stages,
         prefixes: query.act_prefix.clone(),
@@ -258,9 +255,10 @@ async fn prepare(
     };
     // Filters on whole paths do not help, because a path that has lost its start seems to begin later.
     // Attribution also credits touches from before `during`.
-    let start = match report.contains("attribution") {
-        true => i64::MIN,
-        false => query.during.resolve(&query.zone()).start,
+    let start = if report.contains("attribution") {
+        i64::MIN
+    } else {
+        query.during.resolve(&query.zone()).start
     };
     let question = Question {
         expiry_warning: expiry_warning(api, space, start),

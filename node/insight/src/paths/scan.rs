@@ -59,12 +59,7 @@ pub(super) async fn pages(
             request.paging.as_ref().and_then(|paging| paging.cursors.get(&shard.number.into()));
         let only_changes = cursor.is_some_and(|cursor| cursor.next.is_none());
         let read = move || page(&shard, request, until);
-        async move {
-            match only_changes {
-                true => reading(read).await,
-                false => background::run(read).await?,
-            }
-        }
+        async move { if only_changes { reading(read).await } else { background::run(read).await? } }
     };
     let (parts, missing) = every_shard(api, call, request, here, rpc::paths::Traces).await?;
     // The asking node could not receive this, and one customer's rows cannot be divided.

@@ -180,10 +180,7 @@ impl Report {
 
     /// The type of its common signal.
     fn kind(&self) -> &'static str {
-        match self.is_complaint {
-            true => "email.complained",
-            false => "email.bounced",
-        }
+        if self.is_complaint { "email.complained" } else { "email.bounced" }
     }
 
     /// The valid identifiers that its event names.

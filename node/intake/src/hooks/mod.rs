@@ -293,10 +293,7 @@ impl HooksService {
     ) -> Result<v1::RenewHookResponse, Status> {
         let space = workspace(&request.workspace)?;
         let by = actor(&request.actor)?;
-        let old_until = match request.now {
-            true => 0,
-            false => clock::wall().0.saturating_add(OLD_WORKS),
-        };
+        let old_until = if request.now { 0 } else { clock::wall().0.saturating_add(OLD_WORKS) };
         let renew = |state: &CatalogState| {
             let all = &state.hooks;
             Ok(all.get(space, &request.name).map(|hook| {

@@ -183,9 +183,10 @@ impl<'a> Follower<'a> {
         let mut addresses = Vec::new();
         for (from, into) in pairs {
             let (theirs, ours) = (self.customer(from).await?, self.customer(into).await?);
-            let refusal = match is_linked {
-                true => sojourn_journey::linking::were_unlinked(&ours, &theirs),
-                false => Some(format!("the workspace does not link `{}`", id.name)),
+            let refusal = if is_linked {
+                sojourn_journey::linking::were_unlinked(&ours, &theirs)
+            } else {
+                Some(format!("the workspace does not link `{}`", id.name))
             };
             match &refusal {
                 Some(why) => self.event.notes.push(format!("{from} was not merged: {why}")),

@@ -159,10 +159,8 @@ fn request_id(request: &Request, parts: &[&[u8]]) -> (String, bool) {
 }
 
 async fn with_pointers(intake: &mut Intake, request: Request) -> Result<Handled, Refusal> {
-    let content = match request.body.is_empty() {
-        true => request.query.as_bytes(),
-        false => request.body.as_slice(),
-    };
+    let content =
+        if request.body.is_empty() { request.query.as_bytes() } else { request.body.as_slice() };
     intake.keep_body(content);
     let accepts = ["POST", "PUT", "PATCH", "DELETE"].contains(&request.method.as_str());
     if request.is_probe(accepts) {
@@ -181,9 +179,10 @@ async fn with_pointers(intake: &mut Intake, request: Request) -> Result<Handled,
         verify::check(check, secret, &generated, &request).map_err(Refusal::unauthorized)?;
         intake.is_verified = true;
     }
-    let (id, is_hashed) = match intake.settings.no_id {
-        true => (intake.unique_id(), false),
-        false => request_id(&request, &[content]),
+    let (id, is_hashed) = if intake.settings.no_id {
+        (intake.unique_id(), false)
+    } else {
+        request_id(&request, &[content])
     };
     let settings = intake.settings.clone();
     decode(&intake.api, move || {

@@ -24,10 +24,7 @@ const FORM_FIELDS: usize = 32;
 const REDIRECT_BYTES: usize = 2_000;
 
 fn ensure(holds: bool, field: &str, expected: &str) -> Result<(), Status> {
-    match holds {
-        true => Ok(()),
-        false => Err(invalid_field(field, expected)),
-    }
+    if holds { Ok(()) } else { Err(invalid_field(field, expected)) }
 }
 
 /// Whether the hook uses anything that needs `Feature::GeneralHooks`.
@@ -109,17 +106,18 @@ pub(super) fn secret(hook: &v1::Hook, definition: Option<&Definition>) -> Result
     let Some(definition) = definition else {
         return Ok(());
     };
-    match definition.needs_secret() {
-        true => ensure(
+    if definition.needs_secret() {
+        ensure(
             names_secret(hook),
             "hook.check",
             "the document has `verify`, so it needs the sender's secret or public key in secret_env or secret_file",
-        ),
-        false => ensure(
+        )
+    } else {
+        ensure(
             !names_secret(hook),
             "hook.check",
             "the document does not use a secret; add `verify` to it, or remove the secret",
-        ),
+        )
     }
 }
 

@@ -67,9 +67,10 @@ pub(super) fn check(
 ) -> Result<(), String> {
     if !check.header.is_empty() {
         let given = request.header(&check.header.to_ascii_lowercase());
-        return match is_hmac(&secret.unwrap_or_default(), &request.body, given) {
-            true => Ok(()),
-            false => Err(format!("the signature in {} is missing or wrong", check.header)),
+        return if is_hmac(&secret.unwrap_or_default(), &request.body, given) {
+            Ok(())
+        } else {
+            Err(format!("the signature in {} is missing or wrong", check.header))
         };
     }
     let Ok(at) = standard_header(request, "timestamp").parse::<i64>() else {
@@ -81,9 +82,10 @@ pub(super) fn check(
     }
     let secret = secret.as_deref().unwrap_or(generated);
     let [id, given] = ["id", "signature"].map(|name| standard_header(request, name));
-    match is_signed(secret, id, at, &request.body, given)? {
-        true => Ok(()),
-        false => Err("webhook-signature is missing or wrong".to_owned()),
+    if is_signed(secret, id, at, &request.body, given)? {
+        Ok(())
+    } else {
+        Err("webhook-signature is missing or wrong".to_owned())
     }
 }
 
@@ -178,11 +180,12 @@ pub(super) async fn proof(
         Algorithm::RsaSha512 => is_signed_by(Kind::Rsa, &[&signature::RSA_PKCS1_2048_8192_SHA512])?,
         Algorithm::Ed25519 => is_signed_by(Kind::Ed25519, &[&signature::ED25519])?,
     };
-    match is_valid {
-        true => Ok(Verified::Events),
-        false => Err(Refusal::unauthorized(
+    if is_valid {
+        Ok(Verified::Events)
+    } else {
+        Err(Refusal::unauthorized(
             "the signature does not match; check the secret and, if the sender signs the URL, listen.public_url",
-        )),
+        ))
     }
 }
 

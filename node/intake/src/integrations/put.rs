@@ -111,9 +111,10 @@ fn check_credentials(
             .to_owned(),
         );
     }
-    match problems.is_empty() {
-        true => Ok(()),
-        false => Err(errors::invalid_field("credentials", problems.join("\n"))),
+    if problems.is_empty() {
+        Ok(())
+    } else {
+        Err(errors::invalid_field("credentials", problems.join("\n")))
     }
 }
 

@@ -172,9 +172,10 @@ impl SignalsService {
                     Ok((customer, input)) => {
                         let call = opened.renewed(Instant::now());
                         let responder = responder(&api, call, number, room, answers_tx.clone());
-                        let admitted = match refused_consent {
-                            true => admit(&api, &call, &customer.workspace, 1),
-                            false => admit_one(&api, &call, &customer.workspace, &input),
+                        let admitted = if refused_consent {
+                            admit(&api, &call, &customer.workspace, 1)
+                        } else {
+                            admit_one(&api, &call, &customer.workspace, &input)
                         };
                         if let (Err(_), Input::Signal { signal, .. }) = (&admitted, &input) {
                             refused_consent |= signal.kind == SUBSCRIBED_SIGNAL;

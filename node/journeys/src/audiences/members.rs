@@ -129,10 +129,7 @@ fn of_shard(
             page.members.push(member);
         }
         let is_full = page.members.len() >= request.page_size as usize || bytes >= PAGE_BYTES;
-        Ok(match is_full {
-            true => ControlFlow::Break(()),
-            false => ControlFlow::Continue(()),
-        })
+        Ok(if is_full { ControlFlow::Break(()) } else { ControlFlow::Continue(()) })
     })?;
     page.next_page_token = token;
     Ok(page)

@@ -137,10 +137,7 @@ impl Comparison {
         let (view, departure) =
             (shard.context.view(), Departure { key, at: now, kind: DepartureKind::Redefined });
         let reads_history = !self.audience.measures().is_empty();
-        let detail = match is_saved {
-            true => Detail::Whole,
-            false => Detail::Verdict(&self.audience),
-        };
+        let detail = if is_saved { Detail::Whole } else { Detail::Verdict(&self.audience) };
         let token = walk.visit(shard, &self.workspace, detail, |hash, record| {
             let was_member = is_saved && {
                 let before = current(shard, &self.before, hash, &record, now)?;

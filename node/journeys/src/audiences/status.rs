@@ -55,10 +55,7 @@ pub(super) fn definition(
 }
 
 fn state_to(is_ready: bool) -> i32 {
-    match is_ready {
-        true => AudienceState::Ready.into(),
-        false => AudienceState::Computing.into(),
-    }
+    if is_ready { AudienceState::Ready.into() } else { AudienceState::Computing.into() }
 }
 
 /// One shard's count for each audience.

@@ -137,9 +137,10 @@ fn total(answers: Vec<BatchAnswer>, once_per_address: bool) -> v1::AudienceReach
     }
     let copies = once::surplus(addresses);
     if copies > 0 {
-        let (all, reason) = match once_per_address {
-            true => (&mut reach.excluded, SHARED_ADDRESS),
-            false => (&mut reach.notes, "extra copy to a shared address"),
+        let (all, reason) = if once_per_address {
+            (&mut reach.excluded, SHARED_ADDRESS)
+        } else {
+            (&mut reach.notes, "extra copy to a shared address")
         };
         add(all, "shared_address", reason, copies as u64);
     }
@@ -185,9 +186,10 @@ pub(crate) async fn check_ceiling(
     at_most: u64,
 ) -> Result<(), Status> {
     let name = recipients(&wanted).name();
-    match recipients(&wanted).is_audience() {
-        true => wanted.broadcast = None,
-        false => wanted.only_total = true,
+    if recipients(&wanted).is_audience() {
+        wanted.broadcast = None;
+    } else {
+        wanted.only_total = true;
     }
     let members = count(api, call, wanted).await?.members;
     let Some(why) = excess(&name, members, at_most, api.catalog.state().cluster.level) else {

@@ -75,9 +75,10 @@ pub(crate) async fn one(
     call: &CallContext,
     batch: &CatalogBatch,
 ) -> v1::Batch {
-    match is_in_progress(batch) {
-        true => to_proto(batch, &progress(api, call).await),
-        false => to_proto(batch, &Progress::default()),
+    if is_in_progress(batch) {
+        to_proto(batch, &progress(api, call).await)
+    } else {
+        to_proto(batch, &Progress::default())
     }
 }
 
@@ -120,10 +121,7 @@ pub(crate) async fn list(
     let state = committed(api, call).await?;
     let batches: Vec<&CatalogBatch> = state.batches.of(space).collect();
     let needs_progress = batches.iter().any(|batch| is_in_progress(batch));
-    let progress = match needs_progress {
-        true => progress(api, call).await,
-        false => Progress::default(),
-    };
+    let progress = if needs_progress { progress(api, call).await } else { Progress::default() };
     let batches = batches.iter().map(|batch| to_proto(batch, &progress));
     Ok(v1::ListBatchesResponse { batches: batches.collect() })
 }

@@ -111,9 +111,10 @@ fn scan(
                 page.customers.push(summary);
             }
         }
-        match page.customers.len() >= room || bytes >= PAGE_BYTES {
-            true => ControlFlow::Break(()),
-            false => ControlFlow::Continue(()),
+        if page.customers.len() >= room || bytes >= PAGE_BYTES {
+            ControlFlow::Break(())
+        } else {
+            ControlFlow::Continue(())
         }
     };
     let (candidates, unread) = search.candidates(shard, walk);

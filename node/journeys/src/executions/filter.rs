@@ -171,9 +171,10 @@ impl Filter {
         };
         let now = sojourn_engine::clock::wall();
         let view = shard.context.view();
-        let customer = match self.parts.iter().all(|part| part.wire.audiences.is_empty()) {
-            true => Cow::Borrowed(&*found.customer),
-            false => membership::current(shard, &index(&view, &self.workspace), hash, found, now)?,
+        let customer = if self.parts.iter().all(|part| part.wire.audiences.is_empty()) {
+            Cow::Borrowed(&*found.customer)
+        } else {
+            membership::current(shard, &index(&view, &self.workspace), hash, found, now)?
         };
         let mut parts = self.parts.iter();
         Ok(parts.all(|part| {

@@ -262,11 +262,12 @@ fn lowest(
 
 fn unfinished(shard: &Shard, filter: &Filter) -> Status {
     let number = shard.number;
-    let text = match filter.fits_rows() {
-        true => format!("shard {number} {INDEXING}"),
-        false => format!(
+    let text = if filter.fits_rows() {
+        format!("shard {number} {INDEXING}")
+    } else {
+        format!(
             "shard {number} has too many executions to check and sort in time; simplify the filter, allow more time, or list them unsorted"
-        ),
+        )
     };
     errors::with_reason(Code::DeadlineExceeded, "too_many_to_order", text)
 }

@@ -164,10 +164,7 @@ pub(super) fn select<T>(
     query: impl FnOnce(&Selection<'_>) -> T,
 ) -> Result<T, Status> {
     let indexes = Indexes::of(shard);
-    let part = match filter.may_have_ended() {
-        true => Part::Executions,
-        false => Part::Running,
-    };
+    let part = if filter.may_have_ended() { Part::Executions } else { Part::Running };
     // The scan reports any error, unless it concerns only another workspace.
     if filter.fits_rows()
         && let Ok(tables) = indexes.current(shard, part, until)

@@ -110,9 +110,7 @@ async fn ask_owner(
     }));
     let response = peer.reserve_entries(ReserveEntriesRequest { wanted }).await;
     let results = response.map_err(message)?.into_inner().results.into_iter();
-    let outcomes = results.map(|result| match result.error.is_empty() {
-        true => Ok(result.granted),
-        false => Err(result.error),
-    });
+    let outcomes = results
+        .map(|result| if result.error.is_empty() { Ok(result.granted) } else { Err(result.error) });
     Ok(outcomes.collect())
 }

@@ -254,9 +254,10 @@ impl LinkingService {
             return Err(errors::invalid_field("identifiers", why));
         }
         let sent = identifiers("identifiers", &request.identifiers)?;
-        let keys = match is_on(&self.api, space) {
-            true => resolve::keys(&self.api, &call, space, sent).await?,
-            false => sent.iter().map(identifier_to).collect(),
+        let keys = if is_on(&self.api, space) {
+            resolve::keys(&self.api, &call, space, sent).await?
+        } else {
+            sent.iter().map(identifier_to).collect()
         };
         Ok(v1::ResolveResponse { keys })
     }

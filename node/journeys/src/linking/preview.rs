@@ -113,9 +113,12 @@ async fn positions(
 
 /// The attributes and addresses for which the customers have different values.
 fn attribute_choices(sides: [&Customer; 2], merged: &Customer) -> Vec<v1::AttributeChoice> {
-    let value = |customer: &Customer, name: &str| match ADDRESSES.contains(&name) {
-        true => customer.field(name).map(Cow::into_owned),
-        false => customer.attributes.get(name).map(|a| a.value.clone()),
+    let value = |customer: &Customer, name: &str| {
+        if ADDRESSES.contains(&name) {
+            customer.field(name).map(Cow::into_owned)
+        } else {
+            customer.attributes.get(name).map(|a| a.value.clone())
+        }
     };
     let names = merged.attributes.keys().map(String::as_str);
     let names: BTreeSet<&str> = names.chain(ADDRESSES).collect();

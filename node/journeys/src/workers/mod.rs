@@ -391,9 +391,10 @@ impl WorkersService {
                     0 => backoff.pause(item.in_row, Duration::ZERO),
                     ms => Duration::from_millis(ms.into()),
                 };
-                match failure.r#final {
-                    true => AttemptResult::Failed { error },
-                    false => retry_after(item.in_row, error, &backoff, pause),
+                if failure.r#final {
+                    AttemptResult::Failed { error }
+                } else {
+                    retry_after(item.in_row, error, &backoff, pause)
                 }
             }
             Some(Came::ExtendMs(_)) | None => {

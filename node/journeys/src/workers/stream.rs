@@ -67,9 +67,10 @@ impl WorkersService {
         loop {
             busy.get_or_insert_with(|| membership.handover.busy_worker());
             // A stopping node waits for the calls that its workers hold, and gives them no more.
-            let free = match membership.stopping.is_cancelled() {
-                true => 0,
-                false => capacity.saturating_sub(has.len()),
+            let free = if membership.stopping.is_cancelled() {
+                0
+            } else {
+                capacity.saturating_sub(has.len())
             };
             let asked = v1::TakeCallsRequest {
                 workspace: subscribe.workspace.clone(),

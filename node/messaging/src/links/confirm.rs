@@ -66,8 +66,9 @@ async fn standing(visit: &Visit, topic: &Topic, confirms: bool) -> Result<Standi
     }
     // Existing subscribers confirm too, so that a journey that waits for them continues.
     visit.join(std::slice::from_ref(&topic.topic)).await?;
-    Ok(match visit.topics().await?.contains(&(topic, true)) {
-        true => Standing::Subscribed,
-        false => Standing::Refused,
+    Ok(if visit.topics().await?.contains(&(topic, true)) {
+        Standing::Subscribed
+    } else {
+        Standing::Refused
     })
 }

@@ -38,9 +38,12 @@ impl Origin {
     /// The link's provenance, which is reconstructed if the link is from before feature level 9.
     pub fn provenance(&self, api: &ApiContext, link: &MailLink) -> Provenance {
         link.provenance.unwrap_or_else(|| {
-            let by_address = || match is_own_address(&link.text("to"), &self.customer) {
-                true => Reader::Customer,
-                false => Reader::Unconfirmed,
+            let by_address = || {
+                if is_own_address(&link.text("to"), &self.customer) {
+                    Reader::Customer
+                } else {
+                    Reader::Unconfirmed
+                }
             };
             Provenance {
                 reader: self.reader(api, link).unwrap_or_else(by_address),

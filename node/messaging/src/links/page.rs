@@ -43,10 +43,7 @@ impl<'a> Page<'a> {
     /// The language in which a topic is shown.
     fn language_of(&self, topic: &Topic) -> &str {
         let text = |language: &str| (topic.title(language), topic.description(language));
-        match text(&self.language) != text("") {
-            true => self.language.as_str(),
-            false => self.words.language,
-        }
+        if text(&self.language) != text("") { self.language.as_str() } else { self.words.language }
     }
 
     /// A sentence with the title of a topic in it.
@@ -98,10 +95,8 @@ impl<'a> Page<'a> {
         };
         let colour = brand.colour.as_deref().unwrap_or(DEFAULT_COLOUR);
         let Wording { language, direction, required, .. } = self.words;
-        let footnote = match self.has_footnote {
-            true => format!("<small>{required}</small>"),
-            false => String::new(),
-        };
+        let footnote =
+            if self.has_footnote { format!("<small>{required}</small>") } else { String::new() };
         let (heading, forms) = (escape_html(heading), &self.forms);
         let html = format!(
             "<!DOCTYPE html>\n<html lang=\"{language}\" dir=\"{direction}\"><head><meta charset=\"utf-8\">\

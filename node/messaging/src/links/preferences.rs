@@ -147,9 +147,10 @@ fn unknown_customer() -> Status {
 type Outcome = (StatusCode, String);
 
 fn outcome(page: &Page<'_>, is_done: bool, heading: &str) -> Outcome {
-    match is_done {
-        true => (StatusCode::OK, heading.to_owned()),
-        false => (StatusCode::CONFLICT, page.words.unchanged.to_owned()),
+    if is_done {
+        (StatusCode::OK, heading.to_owned())
+    } else {
+        (StatusCode::CONFLICT, page.words.unchanged.to_owned())
     }
 }
 

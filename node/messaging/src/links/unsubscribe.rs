@@ -165,9 +165,10 @@ impl Visit {
             unless_erased_since: Some(recipient.known_since.0),
             ..v1::Signal::default()
         };
-        match send_own(&self.api, &self.link.workspace, signal).await {
-            true => Ok(()),
-            false => Err(Status::unavailable("the customer's record could not be updated")),
+        if send_own(&self.api, &self.link.workspace, signal).await {
+            Ok(())
+        } else {
+            Err(Status::unavailable("the customer's record could not be updated"))
         }
     }
 }

@@ -21,9 +21,10 @@ pub(super) async fn get(
 ) -> Outcome {
     let confirmed = api.catalog.group().read_index(call.until).await;
     confirmed.map_err(|e| with_reason(Code::Unavailable, errors::NOT_OWNER, e.to_string()))?;
-    Ok(match count {
-        true => collect(api, call, scope, true).await,
-        false => pauses(&api.catalog.state(), scope),
+    Ok(if count {
+        collect(api, call, scope, true).await
+    } else {
+        pauses(&api.catalog.state(), scope)
     })
 }
 

@@ -176,9 +176,10 @@ pub(crate) async fn remove(
 
 /// The entries for every spelling of an address, or those with a given hash.
 pub(super) fn matching(state: &CatalogState, space: &str, address: &str) -> Vec<Suppression> {
-    match is_hashed(address) {
-        true => state.suppressions.listed_as(space, address).collect(),
-        false => state.suppressions_of(space, address),
+    if is_hashed(address) {
+        state.suppressions.listed_as(space, address).collect()
+    } else {
+        state.suppressions_of(space, address)
     }
 }
 
@@ -223,10 +224,7 @@ pub(super) fn change(
 
 /// Normalises an address, or accepts the hash that stands for an erased customer's.
 pub(super) fn listed_form(address: &str) -> Result<String, String> {
-    match is_hashed(address) {
-        true => Ok(address.to_ascii_lowercase()),
-        false => normalize(address),
-    }
+    if is_hashed(address) { Ok(address.to_ascii_lowercase()) } else { normalize(address) }
 }
 
 /// The part of a search that every spelling of the address contains.

@@ -43,10 +43,7 @@ fn or_empty<T: Default>(result: Result<T, Status>) -> Result<T, Status> {
 
 /// An owner that runs an earlier release would ignore a request's topic, and act on full opt-outs instead.
 fn require_topics(api: &ApiContext, has_topic: bool) -> Result<(), Status> {
-    match has_topic {
-        true => api.require(Feature::Topics),
-        false => Ok(()),
-    }
+    if has_topic { api.require(Feature::Topics) } else { Ok(()) }
 }
 
 /// Adds entries to the suppression list, through the catalog's owner.

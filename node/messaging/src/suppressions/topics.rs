@@ -65,9 +65,10 @@ pub(crate) async fn choices(
     let request = who.request(space);
     let response =
         at_catalog_owner(api, call, rpc::suppressions::GetTopics, NEEDS, &request, here).await;
-    match api.catalog.level().has(Feature::Topics) {
-        true => Ok(response?.topics),
-        false => Ok(or_empty(response)?.topics),
+    if api.catalog.level().has(Feature::Topics) {
+        Ok(response?.topics)
+    } else {
+        Ok(or_empty(response)?.topics)
     }
 }
 

@@ -187,9 +187,10 @@ impl TemplatesService {
             let whole = |saved| to_proto(&api, &library, saved);
             let head =
                 |saved| v1::Template { text: String::new(), html: String::new(), ..whole(saved) };
-            Ok(match name.is_empty() {
-                true => library.all().map(head).collect(),
-                false => Vec::from_iter(library.get(&name).map(whole)),
+            Ok(if name.is_empty() {
+                library.all().map(head).collect()
+            } else {
+                Vec::from_iter(library.get(&name).map(whole))
             })
         });
         let mut templates: Vec<v1::Template> = read.await?;

@@ -44,9 +44,10 @@ pub async fn change(
             if keeps_names && !change.delete_principals.is_empty() {
                 change.deleted_at = Some(clock::wall().0);
             }
-            match Feature::FormerStaff.is_available_at(state.cluster.level) {
-                true => staff::add_departures(&state.access, &mut change),
-                false => change.departures.clear(),
+            if Feature::FormerStaff.is_available_at(state.cluster.level) {
+                staff::add_departures(&state.access, &mut change)
+            } else {
+                change.departures.clear()
             }
             crate::workspaces::check_people_quota(state, &change)?;
             complete(&state.access, change)

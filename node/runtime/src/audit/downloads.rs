@@ -116,9 +116,10 @@ fn denied(what: &str, workspace: &str) -> Status {
 /// # Errors
 /// The workspace restricts downloads, and the caller lacks `customers.download`.
 pub fn require(api: &ApiContext, caller: &Caller, workspace: &str) -> Result<(), Status> {
-    match may_download(api, caller, workspace) {
-        true => Ok(()),
-        false => Err(denied("downloading customers", workspace)),
+    if may_download(api, caller, workspace) {
+        Ok(())
+    } else {
+        Err(denied("downloading customers", workspace))
     }
 }
 
@@ -152,10 +153,7 @@ pub(crate) fn admit(
     caller: &Caller,
     (path, workspace): (&str, &str),
 ) -> Result<(), Status> {
-    match BULK.contains(&path) {
-        true => require(api, caller, workspace),
-        false => Ok(()),
-    }
+    if BULK.contains(&path) { require(api, caller, workspace) } else { Ok(()) }
 }
 
 /// Counts the customers in an encoded response to a client. Past the limit, the response is audited or withheld.

@@ -87,10 +87,7 @@ fn export(request: v1::StartExportRequest) -> (String, String) {
     let selection = request.selection.unwrap_or_default();
     let name = selection.table().as_str_name();
     let table = name.trim_start_matches("EXPORT_TABLE_").to_lowercase();
-    let extent = match request.after.is_empty() {
-        true => "full",
-        false => "incremental",
-    };
+    let extent = if request.after.is_empty() { "full" } else { "incremental" };
     let list = |label: &str, names: &[String]| match names.len() {
         0 => None,
         1..=3 => Some(format!("{label} {}", names.join(", "))),

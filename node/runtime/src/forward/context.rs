@@ -139,10 +139,7 @@ impl CallContext {
 
     /// The same call with the longest deadline, unless the caller set one. The default is too short for a large file.
     pub fn for_upload(self) -> CallContext {
-        match self.has_deadline {
-            true => self,
-            false => self.lasting(limits::DEADLINE_MAX),
-        }
+        if self.has_deadline { self } else { self.lasting(limits::DEADLINE_MAX) }
     }
 
     /// The remaining time for work, allowing for the response to arrive.

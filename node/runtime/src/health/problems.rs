@@ -342,14 +342,13 @@ fn of_shards(status: &ClusterStatus, problems: &mut Problems) {
     };
     let (away, short) = (nodes(|node| !node.reachable), nodes(|node| node.disk_short));
     if let Some(unowned) = shards(&|shard| shard.owner == 0) {
-        let advice = match away.is_empty() {
-            true => {
-                "an election takes a second or two; if this persists, check the logs".to_owned()
-            }
-            false => format!(
+        let advice = if away.is_empty() {
+            "an election takes a second or two; if this persists, check the logs".to_owned()
+        } else {
+            format!(
                 "start {}; if a majority is permanently lost, create a new cluster with `sojourn restore`",
                 NodeNames::of(status).nodes(&away)
-            ),
+            )
         };
         problems.add(
             Kind::NoOwner,

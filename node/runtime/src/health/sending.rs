@@ -8,11 +8,10 @@ use sojourn_proto::v1::{HealthProblem, SendingPause};
 /// A pause is deliberate, so it is only a notice.
 pub(super) fn problem(pause: &SendingPause) -> HealthProblem {
     if pause.holds_timers {
-        let text = match pause.only_for_hold {
-            true => "timers and messages are held after the restore",
-            false => {
-                "timers are held after the restore, and sending in the cluster stays paused after the release"
-            }
+        let text = if pause.only_for_hold {
+            "timers and messages are held after the restore"
+        } else {
+            "timers are held after the restore, and sending in the cluster stays paused after the release"
         };
         return Kind::SendingPaused.notice(
             text,

@@ -31,9 +31,10 @@ pub(super) fn check(status: &ClusterStatus, problems: &mut Problems) {
 }
 
 fn slow(node: &NodeStatus, problems: &mut Problems) {
-    let (level, how) = match node.lagging {
-        true => (Degraded, "much slower than the others, so it hands over its shards"),
-        false => (Notice, "slow, so requests take longer"),
+    let (level, how) = if node.lagging {
+        (Degraded, "much slower than the others, so it hands over its shards")
+    } else {
+        (Notice, "slow, so requests take longer")
     };
     let text = format!("the disk or processor of {} is {how}", label(node));
     let advice =

@@ -42,9 +42,10 @@ impl LatePages {
             return super::ALIVE.into_response();
         }
         let again = [(header::RETRY_AFTER, "1")];
-        let text = match self.waits.load(Ordering::Relaxed) {
-            true => format!("{}\n", crate::identity::newcomer::WAITS),
-            false => "this node is starting\n".to_owned(),
+        let text = if self.waits.load(Ordering::Relaxed) {
+            format!("{}\n", crate::identity::newcomer::WAITS)
+        } else {
+            "this node is starting\n".to_owned()
         };
         (StatusCode::SERVICE_UNAVAILABLE, again, text).into_response()
     }

@@ -209,10 +209,8 @@ async fn hand_over(membership: &ClusterContext, group: &Group, until: Instant) {
         let Some(heir) = heirs.into_iter().rev().max_by_key(index) else {
             return;
         };
-        let deadline = match is_only_slow(membership) {
-            true => until,
-            false => until.min(Instant::now() + WITHIN),
-        };
+        let deadline =
+            if is_only_slow(membership) { until } else { until.min(Instant::now() + WITHIN) };
         match group.transfer_to(heir, deadline).await {
             Ok(()) => return,
             Err(error) => {

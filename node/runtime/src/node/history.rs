@@ -30,9 +30,10 @@ pub(super) async fn open_history_and_log(
 /// Opens the history, and refuses to continue if the log that it was built from is missing.
 fn open_history(folder: &Folder, has_log: bool) -> Result<Arc<Store>, NodeError> {
     let history = Arc::new(Store::open(&folder.dir.join("history"))?);
-    let known = match history.shards()?.is_empty() {
-        false => Some("the history contains entries from it"),
-        true => folder.had_log().then_some("the file log-begun shows that it existed"),
+    let known = if history.shards()?.is_empty() {
+        folder.had_log().then_some("the file log-begun shows that it existed")
+    } else {
+        Some("the history contains entries from it")
     };
     if let Some(known) = known.filter(|_| !has_log) {
         // Opening it anyway would start a new log and reuse old entry numbers.

@@ -168,9 +168,10 @@ impl SignalRouter {
         };
         let (router, signal, until) = (self.clone(), job.signal.clone(), job.until);
         let responder = Responder::callback(move |reply| {
-            let (next, reply) = match route::is_final(&job.signal, &reply) {
-                true => (router.finish(lane, job, reply), None),
-                false => (Some(job), Some(reply)),
+            let (next, reply) = if route::is_final(&job.signal, &reply) {
+                (router.finish(lane, job, reply), None)
+            } else {
+                (Some(job), Some(reply))
             };
             // Without a runtime the node is stopping, and dropping the job answers it.
             if let Some(job) = next

@@ -73,9 +73,10 @@ impl Story {
         if self.sent > 1 {
             return signal;
         }
-        let (language, zone) = match is_german(person.number) {
-            true => ("de-DE", "Europe/Berlin"),
-            false => ("en-GB", "Europe/London"),
+        let (language, zone) = if is_german(person.number) {
+            ("de-DE", "Europe/Berlin")
+        } else {
+            ("en-GB", "Europe/London")
         };
         signal
             .attributes(&json!({ "name": person.name, "city": person.city, "language": language, "time_zone": zone }))

@@ -213,9 +213,10 @@ impl Walker {
                     Some(_) => continue,
                 };
                 let attempt = Attempt { start, last: *time };
-                match step == self.attempts.len() {
-                    true => self.attempts.push(attempt),
-                    false => self.attempts[step] = attempt,
+                if step == self.attempts.len() {
+                    self.attempts.push(attempt)
+                } else {
+                    self.attempts[step] = attempt;
                 }
             }
         }

@@ -30,9 +30,10 @@ pub(super) fn warnings(
             continue;
         };
         let by_activity = report == "pivot" && query.pivot_axes().any(|by| *by == By::Activity);
-        found.extend(match counter.sums_events {
-            true => of_counted(scope, (&counter, measure), counting, by_activity),
-            false => of_paths(scope, &counter, measure, name),
+        found.extend(if counter.sums_events {
+            of_counted(scope, (&counter, measure), counting, by_activity)
+        } else {
+            of_paths(scope, &counter, measure, name)
         });
         found.extend(other_currencies(scope, |case, summed| {
             if counter.path_amount(case).and_then(Amount::number).is_some() {

@@ -78,15 +78,16 @@ impl Expected<'_> {
         let (having, lacking): (Vec<u32>, Vec<u32>) =
             read.map(|(at, _)| at).partition(|at| carries[*at as usize]);
         let lacking = log.name(*lacking.first()?);
-        let hint = match is_of_event(property) {
-            true => "to carry it over from an earlier event, use a variable",
-            false => "the variable is not set until later",
+        let hint = if is_of_event(property) {
+            "to carry it over from an earlier event, use a variable"
+        } else {
+            "the variable is not set until later"
         };
-        match having.is_empty() {
-            true => Some(format!("no {event} has the property {property}; {hint}")),
-            false => self
-                .of_each
-                .then(|| format!("no event of {lacking:?} has the property {property}; {hint}")),
+        if having.is_empty() {
+            Some(format!("no {event} has the property {property}; {hint}"))
+        } else {
+            self.of_each
+                .then(|| format!("no event of {lacking:?} has the property {property}; {hint}"))
         }
     }
 }

@@ -20,9 +20,10 @@ impl Places {
         if tickets.len() < wanted.at_most as usize {
             tickets.insert(wanted.ticket);
         }
-        match !is_calm && Rng.draw().is_multiple_of(10) {
-            true => Err("the outcome is unknown".to_owned()),
-            false => Ok(tickets.contains(&wanted.ticket)),
+        if !is_calm && Rng.draw().is_multiple_of(10) {
+            Err("the outcome is unknown".to_owned())
+        } else {
+            Ok(tickets.contains(&wanted.ticket))
         }
     }
 }

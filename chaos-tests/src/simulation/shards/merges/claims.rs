@@ -54,9 +54,10 @@ impl Records for Crashing {
             if let Some(kind) = crash_after(&input, &reply)
                 && exchange.is_unlucky(CRASH_ONCE_IN)
             {
-                let victim = match exchange.is_unlucky(2) {
-                    true => Victim::Router(self.node),
-                    false => Victim::Owner(group),
+                let victim = if exchange.is_unlucky(2) {
+                    Victim::Router(self.node)
+                } else {
+                    Victim::Owner(group)
                 };
                 exchange.request_crash(victim, kind);
                 tokio::time::sleep(CRASH_DELAY).await;

@@ -26,9 +26,10 @@ async fn perform(server: &Server, token: &str, line: &str) -> Result<Result<Stri
     }
     let args: Vec<_> = line.split(' ').chain(["--json"]).collect();
     let output = guarded::run(&Cli::of(server.url()), token, &args).await?;
-    Ok(match output.status.success() {
-        true => Ok(String::from_utf8(output.stdout)?),
-        false => Err(String::from_utf8(output.stderr)?),
+    Ok(if output.status.success() {
+        Ok(String::from_utf8(output.stdout)?)
+    } else {
+        Err(String::from_utf8(output.stderr)?)
     })
 }
 

@@ -136,9 +136,10 @@ impl Summary {
     pub fn text(&self, is_preview: bool) -> String {
         let [new, changed, unchanged, rejected] =
             [self.new, self.changed, self.unchanged, self.rejected.count].map(count);
-        let [title, unsubscribed, suppressed, armed] = match is_preview {
-            true => ["preview", "customers to unsubscribe", "addresses to suppress", "to arm"],
-            false => ["imported", "customers unsubscribed", "addresses suppressed", "armed"],
+        let [title, unsubscribed, suppressed, armed] = if is_preview {
+            ["preview", "customers to unsubscribe", "addresses to suppress", "to arm"]
+        } else {
+            ["imported", "customers unsubscribed", "addresses suppressed", "armed"]
         };
         let mut lines = vec![format!(
             "{title}: {new} new, {changed} changed, {unchanged} unchanged, {rejected} rejected"

@@ -34,10 +34,7 @@ impl Colour {
 
     /// The text colour, white or black, that is readable on this background.
     pub fn label(self) -> Colour {
-        match self.contrast_with_white() >= READABLE {
-            true => Colour::WHITE,
-            false => Colour::BLACK,
-        }
+        if self.contrast_with_white() >= READABLE { Colour::WHITE } else { Colour::BLACK }
     }
 
     /// This colour, darkened as far as is needed to read it on white.

@@ -66,9 +66,10 @@ impl Layout {
             };
             let halves = [parse("the header", before)?, parse("the footer", after)?];
             let start = before.trim_start().to_ascii_lowercase();
-            let format = match start.starts_with("<!doctype") || start.starts_with("<html") {
-                true => Format::Document,
-                false => Format::EarlierMarkdown,
+            let format = if start.starts_with("<!doctype") || start.starts_with("<html") {
+                Format::Document
+            } else {
+                Format::EarlierMarkdown
             };
             (format, Body::Halves(halves))
         };
@@ -146,9 +147,10 @@ impl Layout {
     }
 
     fn assemble(&self, before: &str, content: &str, after: &str, style: Style) -> String {
-        match self.format == Format::Document {
-            true => [before, &style.directed(content), after].concat(),
-            false => frame(before, content, after, style),
+        if self.format == Format::Document {
+            [before, &style.directed(content), after].concat()
+        } else {
+            frame(before, content, after, style)
         }
     }
 }
@@ -163,9 +165,10 @@ pub(super) struct Style {
 impl Style {
     /// Wraps right-to-left content in a `<div dir="rtl">`, because webmail clients strip the root element along with its `dir`.
     fn directed(self, content: &str) -> String {
-        match self.right_to_left {
-            true => format!("<div dir=\"rtl\">\n{content}</div>\n"),
-            false => content.to_owned(),
+        if self.right_to_left {
+            format!("<div dir=\"rtl\">\n{content}</div>\n")
+        } else {
+            content.to_owned()
         }
     }
 }
@@ -180,9 +183,10 @@ pub(super) fn bare(content: &str, style: Style) -> String {
 /// Outlook for Windows, which ignores `max-width`, gets a table of fixed width.
 fn frame(header: &str, content: &str, footer: &str, style: Style) -> String {
     let colour = style.colour;
-    let (direction, start, cell_padding) = match style.right_to_left {
-        true => (" dir=\"rtl\"", "right", "6px 0 6px 16px"),
-        false => ("", "left", "6px 16px 6px 0"),
+    let (direction, start, cell_padding) = if style.right_to_left {
+        (" dir=\"rtl\"", "right", "6px 0 6px 16px")
+    } else {
+        ("", "left", "6px 16px 6px 0")
     };
     let ink = colour.on_white();
     let row = |class: &str, style: &str, html: &str| match html.trim() {

@@ -94,13 +94,14 @@ impl Format {
                 let lines = code.lines().flat_map(|line| [line.trim_start(), "\n"]);
                 let flush: String = lines.collect();
                 let added = events.len();
-                match open > 0 && flush.starts_with('<') {
-                    true => events.push(Event::Html(code)),
-                    false => events.extend(
+                if open > 0 && flush.starts_with('<') {
+                    events.push(Event::Html(code))
+                } else {
+                    events.extend(
                         parse(&flush, budget)?
                             .into_iter()
                             .map(|event| -> Event<'a> { event.into_static() }),
-                    ),
+                    )
                 }
                 open += events[added..].iter().map(containers_opened).sum::<isize>();
             }

@@ -143,10 +143,7 @@ impl Writer {
             ("td" | "th", true) => self.gap = " | ",
             ("blockquote", closing) => {
                 self.break_lines(2);
-                self.quotes = match closing {
-                    true => self.quotes.saturating_sub(1),
-                    false => self.quotes + 1,
-                };
+                self.quotes = if closing { self.quotes.saturating_sub(1) } else { self.quotes + 1 };
             }
             ("pre", closing) => {
                 self.break_lines(2);

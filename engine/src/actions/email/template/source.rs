@@ -55,9 +55,10 @@ impl Source {
             Source::Template(t) => t,
             Source::Layout(layout) => {
                 let mut parts = layout.parts().iter().chain(layout.addresses.lines());
-                return Some(match parts.any(template::Template::needs_liquid) {
-                    true => Feature::Liquid,
-                    false => Feature::EmailLayouts,
+                return Some(if parts.any(template::Template::needs_liquid) {
+                    Feature::Liquid
+                } else {
+                    Feature::EmailLayouts
                 });
             }
         };
@@ -192,10 +193,7 @@ fn unavailable_values(part: &template::Template) -> Vec<String> {
 }
 
 pub(super) fn syntax_of(saved: &CatalogDraft) -> Syntax {
-    match saved.liquid {
-        true => Syntax::Liquid,
-        false => Syntax::Placeholders,
-    }
+    if saved.liquid { Syntax::Liquid } else { Syntax::Placeholders }
 }
 
 fn header(saved: &CatalogDraft, key: Key) -> Option<&str> {

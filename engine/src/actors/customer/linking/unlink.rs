@@ -131,9 +131,10 @@ impl AwakeCustomer {
         // The definitions may have changed during the reads.
         let newest = context.view();
         let audiences = &newest.workspace_or_empty(&self.me.workspace).audiences;
-        Ok(match audiences.is_empty() || audiences.is_current(&changes.customer) {
-            true => Response::Decision(draft),
-            false => Answer::Busy.into(),
+        Ok(if audiences.is_empty() || audiences.is_current(&changes.customer) {
+            Response::Decision(draft)
+        } else {
+            Answer::Busy.into()
         })
     }
 

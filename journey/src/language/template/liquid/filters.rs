@@ -166,8 +166,9 @@ fn string(text: impl Into<String>) -> Filtered {
 
 /// Fails if a result would exceed the size limit. Filters that can multiply their input call this before they allocate.
 fn check_size(bytes: usize) -> Result<(), String> {
-    match bytes > MAX_VALUES {
-        true => Err(format!("would produce more than {MAX_VALUES} bytes")),
-        false => Ok(()),
+    if bytes > MAX_VALUES {
+        Err(format!("would produce more than {MAX_VALUES} bytes"))
+    } else {
+        Ok(())
     }
 }

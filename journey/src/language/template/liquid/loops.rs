@@ -11,9 +11,10 @@ type Fields = BTreeMap<String, Value>;
 
 impl<'a> Renderer<'a> {
     pub fn for_loop(&mut self, each: &'a Loop) -> Result<Flow, String> {
-        let offset = match each.resumes {
-            true => self.offsets.get(each.name.as_str()).copied(),
-            false => self.option("offset", each.offset.as_ref(), values::integer)?,
+        let offset = if each.resumes {
+            self.offsets.get(each.name.as_str()).copied()
+        } else {
+            self.option("offset", each.offset.as_ref(), values::integer)?
         };
         let offset = offset.unwrap_or(0);
         let limit = self.option("limit", each.limit.as_ref(), values::integer)?;

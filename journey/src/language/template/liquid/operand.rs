@@ -180,11 +180,10 @@ impl Operands<'_> {
         let expression = Expression::read(text).map_err(|why| {
             let is_typeset = text.contains(['“', '”', '‘', '’'])
                 || ["&quot;", "&gt;", "&lt;"].iter().any(|e| text.contains(e));
-            match is_typeset {
-                true => {
-                    "has curly quotes or HTML entities; write plain `\"`, `<` and `>`".to_owned()
-                }
-                false => format!("has `{}`, which {why}", short(text), why = why.message),
+            if is_typeset {
+                "has curly quotes or HTML entities; write plain `\"`, `<` and `>`".to_owned()
+            } else {
+                format!("has `{}`, which {why}", short(text), why = why.message)
             }
         })?;
         if let Some(word) = expression.names_alone().iter().find(|name| literal(name).is_some()) {
@@ -226,9 +225,10 @@ impl Operands<'_> {
             Segment::Index(index) => self.operand(index).map(PathStep::Index),
         });
         let steps = steps.collect::<Result<Vec<_>, _>>()?;
-        let globals = match self.hides_global(root, steps.is_empty()) {
-            true => Vec::new(),
-            false => self.globals(root, &steps),
+        let globals = if self.hides_global(root, steps.is_empty()) {
+            Vec::new()
+        } else {
+            self.globals(root, &steps)
         };
         Ok(Operand::Path(Box::new(Path {
             source: source.to_owned(),

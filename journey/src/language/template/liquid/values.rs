@@ -104,9 +104,10 @@ pub(super) fn parse_number(text: &str) -> Option<Value> {
     if !parts.all(|part| !part.is_empty() && part.bytes().all(|b| b.is_ascii_digit())) {
         return None;
     }
-    match text.contains('.') {
-        true => text.parse().ok().filter(|number: &f64| number.is_finite()).map(Value::Double),
-        false => text.parse().ok().map(Value::Int),
+    if text.contains('.') {
+        text.parse().ok().filter(|number: &f64| number.is_finite()).map(Value::Double)
+    } else {
+        text.parse().ok().map(Value::Int)
     }
 }
 

@@ -89,9 +89,10 @@ pub(super) fn table(plan: &Plan, report: &Funnel) -> Table {
     let Some(axis) = card.axes().next() else {
         let row = |(step, heading): (usize, CardHeading)| {
             let mut cells = vec![overall.reached(step), overall.rate(step)];
-            match step < last {
-                true => cells.extend(overall.stopped(step..step + 1)),
-                false => cells.extend(stopped.iter().map(|_| CardCell::default())),
+            if step < last {
+                cells.extend(overall.stopped(step..step + 1))
+            } else {
+                cells.extend(stopped.iter().map(|_| CardCell::default()))
             }
             let median = report.steps.get(step).and_then(|step| step.from_prev.as_ref()?.median);
             let condition = overall.condition("reached", step);

@@ -147,9 +147,10 @@ pub(super) fn period(plan: &Plan, grain: Grain, day: Date) -> CardHeading {
 fn category(plan: &Plan, axis: &str, key: &AxisEntry) -> CardHeading {
     let Some(name) = key.key.as_deref() else {
         let is_time = Grain::named(axis.strip_prefix("begun_").unwrap_or(axis)).is_some();
-        let label = match is_time {
-            true => "Earlier".to_owned(),
-            false => format!("Others ({})", key.others.unwrap_or_default()),
+        let label = if is_time {
+            "Earlier".to_owned()
+        } else {
+            format!("Others ({})", key.others.unwrap_or_default())
         };
         return heading(label, CardHeadingKind::Remainder);
     };

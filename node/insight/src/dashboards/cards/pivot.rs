@@ -189,9 +189,12 @@ fn notes(plan: &Plan, report: &Pivot) -> Vec<String> {
     let filters = plan.setting.filters.iter();
     properties.extend(filters.map(|filter| filter.property.clone()));
     properties.retain(|property| matches!(property, Property::Variable(_)));
-    notes.extend(properties.iter().map(|variable| match counts_events {
-        true => format!("{variable} is its value at the time of each event"),
-        false => format!("{variable} is the newest value of each path"),
+    notes.extend(properties.iter().map(|variable| {
+        if counts_events {
+            format!("{variable} is its value at the time of each event")
+        } else {
+            format!("{variable} is the newest value of each path")
+        }
     }));
     let (Some(all), noun) = (&report.all.all, noun(plan).to_lowercase()) else {
         return notes;

@@ -156,9 +156,10 @@ impl Table {
 
 /// Checks that a table with `each` numbers in every cell is small enough to be matched with others.
 pub(super) fn check_size(rows: &Axis, columns: &Axis, each: usize) -> Result<(), String> {
-    match rows.0.len() * columns.0.len() * each <= limits::MATCHED_CARD_NUMBERS {
-        true => Ok(()),
-        false => Err(TOO_MANY_CELLS.to_owned()),
+    if rows.0.len() * columns.0.len() * each <= limits::MATCHED_CARD_NUMBERS {
+        Ok(())
+    } else {
+        Err(TOO_MANY_CELLS.to_owned())
     }
 }
 

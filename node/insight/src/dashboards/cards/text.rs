@@ -44,13 +44,14 @@ pub(in crate::dashboards) fn format(card: &mut CardResult, kind: Kind, unit: &Un
     }
     let formats = (0..columns.len()).map(|column| {
         let plain = decimals[&group(column)].format();
-        match has_unit(column) {
-            true => CardFormat {
+        if has_unit(column) {
+            CardFormat {
                 decimals: unit.decimals.map_or(plain.decimals, u32::from),
                 currency: unit.currency.clone(),
                 suffix: unit.suffix.clone(),
-            },
-            false => plain,
+            }
+        } else {
+            plain
         }
     });
     let formats: Vec<CardFormat> = formats.collect();
@@ -114,9 +115,10 @@ impl Values {
         let shows_two = |decimals: &u8| self.largest * 10_f64.powi((*decimals).into()) >= 10.0;
         let decimals = (usual..limits::UNIT_DECIMALS).find(shows_two);
         CardFormat {
-            decimals: match self.has_fractions {
-                true => decimals.unwrap_or(limits::UNIT_DECIMALS).into(),
-                false => 0,
+            decimals: if self.has_fractions {
+                decimals.unwrap_or(limits::UNIT_DECIMALS).into()
+            } else {
+                0
             },
             ..Default::default()
         }

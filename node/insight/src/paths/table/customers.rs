@@ -106,10 +106,7 @@ impl<'a> Customers<'a> {
                 let member = Member { hash, names: &record.names, rows };
                 sorted.push((member.prefix(), member.links().next().is_some(), member));
             };
-            match record.has_one_key {
-                true => add(record.rows()),
-                false => split(record.rows(), add),
-            }
+            if record.has_one_key { add(record.rows()) } else { split(record.rows(), add) }
         }
         sorted.sort_unstable_by_key(|(prefix, ..)| *prefix);
         for tied in sorted.chunk_by_mut(|a, b| a.0 == b.0) {

@@ -69,12 +69,11 @@ impl Fallback {
         shard.types.push(self.journey.clone());
         for trace in std::mem::take(&mut shard.customers) {
             let rows = record(&mut records, trace.hash, &trace.identifier, &trace.customer);
-            match self.journey.is_empty() {
-                true => signal_rows(&trace, rows),
-                false => {
-                    let changes = changes.get(&trace.hash).map_or(&[][..], Vec::as_slice);
-                    execution_rows(&trace, changes, &shard.types, rows);
-                }
+            if self.journey.is_empty() {
+                signal_rows(&trace, rows)
+            } else {
+                let changes = changes.get(&trace.hash).map_or(&[][..], Vec::as_slice);
+                execution_rows(&trace, changes, &shard.types, rows);
             }
         }
         let (hashes, rows) =

@@ -53,10 +53,7 @@ pub(super) fn write(
     let mut signals = Vec::new();
     for customer in customers.iter() {
         collect(customer, &mut signals);
-        let emails = match source.messages {
-            true => emails(customer, workspace),
-            false => Vec::new(),
-        };
+        let emails = if source.messages { emails(customer, workspace) } else { Vec::new() };
         let mut emails = emails.iter().peekable();
         writer.start_case();
         for &(time, name, values) in &signals {

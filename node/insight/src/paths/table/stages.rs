@@ -188,10 +188,7 @@ fn visits(writer: &mut Writer<'_>, pieces: &[Piece<'_>], with_details: bool) {
                         writer.rows.add_aside(detail);
                     }
                     current = Some(writer.rows.steps_mut().len());
-                    match is_caused {
-                        true => writer.rows.add(step),
-                        false => writer.rows.add_aside(step),
-                    }
+                    if is_caused { writer.rows.add(step) } else { writer.rows.add_aside(step) }
                 }
                 Row::Detail { name, time } if with_details => {
                     let earliest = details.back().map_or(latest, |last| last.time);

@@ -90,9 +90,10 @@ impl<'a> Writer<'a> {
         self.rows.end_signal();
         while let Some((column, text)) = values.next_selected(|column| self.column(column)) {
             let value = self.log.value(text);
-            match time < self.times[column] {
-                true => self.rows.set_late(column, value),
-                false => self.rows.set(column, value),
+            if time < self.times[column] {
+                self.rows.set_late(column, value)
+            } else {
+                self.rows.set(column, value)
             }
             self.times[column] = time.max(self.times[column]);
         }

@@ -56,10 +56,7 @@ pub(super) fn addresses(record: &Record, opt_out: &OptOut) -> Vec<String> {
             all.push(address.clone());
         }
     }
-    match is_bounce {
-        true => Vec::from_iter(all.pop()),
-        false => all,
-    }
+    if is_bounce { Vec::from_iter(all.pop()) } else { all }
 }
 
 impl Recorder<'_> {

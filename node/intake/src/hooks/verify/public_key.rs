@@ -44,10 +44,7 @@ fn bare_keys(text: &str, kind: Kind) -> Vec<Vec<u8>> {
         from_der(&bytes, kind)
     };
     let each: Vec<_> = text.lines().filter_map(key).collect();
-    match each.is_empty() {
-        true => Vec::from_iter(key(text)),
-        false => each,
-    }
+    if each.is_empty() { Vec::from_iter(key(text)) } else { each }
 }
 
 /// The key in a SubjectPublicKeyInfo, an X.509 certificate, a PKCS #1 key or a bare Ed25519 key.

@@ -134,9 +134,10 @@ impl Forwarder {
         }
         for queue in std::mem::take(&mut self.customers).into_values() {
             for item in queue.items {
-                let reply = match item.under_way || item.maybe {
-                    true => Reply::Unknown("this node is stopping".into()),
-                    false => Reply::NotOwner,
+                let reply = if item.under_way || item.maybe {
+                    Reply::Unknown("this node is stopping".into())
+                } else {
+                    Reply::NotOwner
                 };
                 self.queue.reply(item, reply);
             }

@@ -76,9 +76,10 @@ pub(super) fn replace_newlines(text: &str, with: &str) -> String {
 pub(super) fn capitalize(text: &str) -> String {
     let (first, rest) = text.split_at(text.chars().next().map_or(0, char::len_utf8));
     // Georgian uses capitals only in all-caps text, never for just the first letter.
-    let first = match first.starts_with(|c: char| ('ა'..='ჿ').contains(&c)) {
-        true => first.to_owned(),
-        false => first.to_uppercase(),
+    let first = if first.starts_with(|c: char| ('ა'..='ჿ').contains(&c)) {
+        first.to_owned()
+    } else {
+        first.to_uppercase()
     };
     // The capital of a ligature such as `ﬁ` is several letters.
     let (capital, more) = first.split_at(first.chars().next().map_or(0, char::len_utf8));
@@ -89,9 +90,10 @@ pub(super) fn capitalize(text: &str) -> String {
 pub(super) fn check_replacement(text: &str) -> Result<(), String> {
     let is_reference =
         |pair: &[u8]| matches!(pair, [b'\\', b'0'..=b'9' | b'\\' | b'&' | b'\'' | b'`']);
-    match text.as_bytes().windows(2).any(is_reference) {
-        true => Err("does not support backslash references; write the text out".to_owned()),
-        false => Ok(()),
+    if text.as_bytes().windows(2).any(is_reference) {
+        Err("does not support backslash references; write the text out".to_owned())
+    } else {
+        Ok(())
     }
 }
 
