@@ -41,7 +41,9 @@ fn rpc_types(set: &FileDescriptorSet) -> Result<String, std::fmt::Error> {
     let public = set.file.iter().filter(|file| file.package() == "sojourn.v1");
     // Only the benchmarks serve `Echo`.
     let services = public.flat_map(|file| &file.service).filter(|service| service.name() != "Echo");
-    let (mut code, mut names, mut paths) = (String::new(), Vec::new(), Vec::new());
+    let mut code = String::new();
+    let mut names = Vec::new();
+    let mut paths = Vec::new();
     for service in services {
         let full_name = format!("sojourn.v1.{}", service.name());
         let module = service.name().to_lowercase();

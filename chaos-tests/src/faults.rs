@@ -51,7 +51,8 @@ impl Faults {
     /// # Errors
     /// If the library cannot be built, or a file cannot be written.
     pub fn none(folder: &Path) -> Result<Faults> {
-        let (path, control) = (folder.join("faults.so"), folder.join("faults"));
+        let path = folder.join("faults.so");
+        let control = folder.join("faults");
         std::fs::write(&path, library()?)?;
         let file = File::create_new(&control)?;
         let faults = Faults { library: path, control, file };

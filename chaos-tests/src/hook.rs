@@ -113,7 +113,8 @@ async fn take(
         value.unwrap_or_default().to_owned()
     };
     let mut inner = inner.lock().unwrap_or_else(PoisonError::into_inner);
-    let (key, timestamp) = (text("webhook-id"), text("webhook-timestamp"));
+    let key = text("webhook-id");
+    let timestamp = text("webhook-timestamp");
     let signature = text("webhook-signature");
     let signed = (!signature.is_empty()).then(|| {
         let message = [key.as_bytes(), b".", timestamp.as_bytes(), b".", &body].concat();

@@ -75,7 +75,8 @@ impl Links {
             if std::net::TcpListener::bind(behind).is_err() {
                 continue;
             }
-            let (cut, processes) = (self.cut.subscribe(), self.processes.clone());
+            let cut = self.cut.subscribe();
+            let processes = self.processes.clone();
             self.proxies.spawn(serve(listener, behind, place, cut, processes));
             return Ok(behind);
         }
@@ -159,7 +160,8 @@ async fn join(
     for one in [&stream, &node] {
         one.set_nodelay(true)?;
     }
-    let ((read, write), (node_read, node_write)) = (stream.into_split(), node.into_split());
+    let (read, write) = stream.into_split();
+    let (node_read, node_write) = node.into_split();
     let there = carry(read, node_write, direction, cut.clone());
     let here = carry(node_read, write, back, cut);
     // An error in one direction closes both.
@@ -220,7 +222,8 @@ fn inode(table: &str, local: SocketAddrV4, remote: SocketAddrV4) -> Option<u64> 
         let host = u32::from_ne_bytes(address.ip().octets());
         format!("{host:08X}:{:04X}", address.port())
     };
-    let (local, remote) = (written(local), written(remote));
+    let local = written(local);
+    let remote = written(remote);
     table.lines().find_map(|line| {
         let mut fields = line.split_whitespace().skip(1);
         let found = fields.next()? == local && fields.next()? == remote;

@@ -202,7 +202,8 @@ async fn open(
         let round = plan.rounds_before + count / plan.customers as u64;
         // Signals are enqueued in order, but may complete in any order.
         let pending = client.enqueue(signal(plan, number, round)).await;
-        let (books, keep) = (books.clone(), plan.keep);
+        let books = books.clone();
+        let keep = plan.keep;
         waiting.spawn(async move {
             let answer = match pending {
                 Ok(pending) => pending.await,
@@ -236,8 +237,10 @@ async fn closed(
     );
     let mut senders = JoinSet::new();
     for sender in 0..in_flight {
-        let (client, plan, books, stopped) =
-            (client.clone(), plan.clone(), books.clone(), stopped.clone());
+        let client = client.clone();
+        let plan = plan.clone();
+        let books = books.clone();
+        let stopped = stopped.clone();
         // Each sender has its own customers, so that senders never wait for each other.
         senders.spawn(async move {
             for round in plan.rounds_before.. {

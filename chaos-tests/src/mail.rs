@@ -224,7 +224,8 @@ async fn talk(mut stream: TcpStream, inner: Arc<Mutex<Inner>>) -> Result<()> {
                     mail.raw.push_str(line.strip_prefix('.').unwrap_or(&line));
                     mail.raw.push_str("\r\n");
                 }
-                let (mail, delay) = (std::mem::take(&mut mail), lock().delay);
+                let mail = std::mem::take(&mut mail);
+                let delay = lock().delay;
                 tokio::time::sleep(delay).await;
                 refusal(Step::End, &mail.to).await.unwrap_or_else(|| {
                     let mut inner = lock();

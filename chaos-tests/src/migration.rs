@@ -112,7 +112,8 @@ fn p99(load: &Load, from: Instant, to: Instant) -> Duration {
 /// # Errors
 /// An execution was not migrated exactly once, lost a timer or a signal, or ran its entry action again.
 pub async fn run(cluster: &mut Cluster, scenario: Scenario) -> Result<Timings> {
-    let (client, count) = (cluster.client()?, scenario.executions);
+    let client = cluster.client()?;
+    let count = scenario.executions;
     publish(&client, load::JOURNEY).await?;
     publish(&client, FIRST).await?;
     let enter = async |number| deliver(&client, "t.started", "start", number).await;
@@ -188,7 +189,8 @@ async fn migrate(
     };
     let victim = cluster.busiest().await?;
     let spec = BatchSpec::migration("trial", migration, ExecutionFilter::default());
-    let (spec, command) = (spec.with_rate(scenario.rate), Command::new("test", "fix"));
+    let spec = spec.with_rate(scenario.rate);
+    let command = Command::new("test", "fix");
     let started = client.start_batch(&spec, &command).await?;
     let number = started.batch.context("no batch was started")?.number;
     let all = scenario.executions as u64;
@@ -222,7 +224,10 @@ async fn check(client: &Client, number: usize, pings: usize) -> Result<()> {
         }
     })
     .await?;
-    let (mut armed, mut migrations, mut actions, mut counted) = (vec![], vec![], 0, None);
+    let mut armed = vec![];
+    let mut migrations = vec![];
+    let mut actions = 0;
+    let mut counted = None;
     for (_, _, what) in events(&entries) {
         match what {
             What::TimerArmed(event) => armed.extend(event.timer.map(|timer| timer.due)),

@@ -61,7 +61,8 @@ impl Auditor {
     /// Starts polling another node.
     pub fn also(&mut self, url: &str) -> Result<()> {
         let mut node = service(url)?;
-        let (seen, pause) = (self.seen.clone(), self.pause);
+        let seen = self.seen.clone();
+        let pause = self.pause;
         self.asking.spawn(async move {
             loop {
                 let asked = Instant::now();

@@ -9,7 +9,8 @@ const VOTERS: usize = 3;
 /// Describes the shards that have no owner, or whose members differ from the layout.
 pub fn unlike_layout(status: &wire::ClusterStatus) -> Vec<String> {
     let unlike = status.shards.iter().filter(|s| {
-        let (mut layout, mut voters) = (s.layout.clone(), s.voters.clone());
+        let mut layout = s.layout.clone();
+        let mut voters = s.voters.clone();
         layout.sort_unstable();
         voters.sort_unstable();
         s.owner == 0 || layout != voters || !s.learners.is_empty()

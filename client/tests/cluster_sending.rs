@@ -152,7 +152,8 @@ async fn a_refusal_is_not_hidden_by_the_silence_that_follows_it() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_address_that_leads_to_another_cluster_is_not_used() {
-    let (world, other) = (World::faultless(), World::faultless());
+    let world = World::faultless();
+    let other = World::faultless();
     world.state().topology.forwards = true;
     let servers: Vec<Server> = (1..=2).map(|id| world.join(id)).collect();
     other.state().topology.name = "another".to_owned();

@@ -115,11 +115,13 @@ async fn a_server_that_dies_ends_the_import_with_4_and_it_goes_on_later() {
     let world = World::faultless();
     world.state().admin.status.cluster = "one".to_owned();
     let server = Server::start(&world);
-    let (address, url) = (server.address, server.url());
+    let address = server.address;
+    let url = server.url();
     let folder = Folder::new();
     let file = folder.file("a.csv", csv(30_000, 1_000));
     let importing = tokio::spawn({
-        let (url, file) = (url.clone(), file.clone());
+        let url = url.clone();
+        let file = file.clone();
         async move { import(&url, &file, &["--patience", "4s"]).await }
     });
     let deadline = std::time::Instant::now() + std::time::Duration::from_secs(30);
@@ -171,7 +173,8 @@ async fn an_import_that_is_broken_off_leaves_each_customer_in_order() {
     let file = folder.file("a.csv", csv(20_000, 50));
     for part in 1..=3 {
         let importing = tokio::spawn({
-            let (url, file) = (server.url(), file.clone());
+            let url = server.url();
+            let file = file.clone();
             async move { import(&url, &file, &[]).await }
         });
         let deadline = std::time::Instant::now() + std::time::Duration::from_secs(30);
@@ -442,7 +445,8 @@ async fn a_bench_measures_calls_and_streams_in_closed_and_open_loop() {
             if more.contains(&"--open") {
                 assert!((450..=550).contains(&answers), "{more:?}: {report}");
             }
-            let (p50, max) = (&server["latency_us"]["p50"], &server["latency_us"]["max"]);
+            let p50 = &server["latency_us"]["p50"];
+            let max = &server["latency_us"]["max"];
             assert!(p50.as_u64() > Some(0) && p50.as_u64() <= max.as_u64(), "{report}");
         }
     }

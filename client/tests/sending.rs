@@ -183,7 +183,8 @@ async fn everything_can_be_spawned() {
     let client = client(&server, Duration::from_secs(30)).await;
     let reference = ExecutionRef::Id("0-0-1".into());
     let queries = tokio::spawn({
-        let (client, reference) = (client.clone(), reference.clone());
+        let client = client.clone();
+        let reference = reference.clone();
         async move {
             let command = Command::new("ada", "test");
             let mut unsupported = 0;

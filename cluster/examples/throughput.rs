@@ -66,11 +66,14 @@ async fn run(
     size: usize,
 ) -> Result<(), ProposeError> {
     let body = Bytes::from(vec![7; size]);
-    let (before, started, cpu) = (host.stats().log, Instant::now(), cpu_seconds());
+    let before = host.stats().log;
+    let started = Instant::now();
+    let cpu = cpu_seconds();
     let until = started + Duration::from_secs(3);
     let mut tasks = Vec::new();
     for n in 0..in_flight {
-        let (group, body) = (groups[n % groups.len()].clone(), body.clone());
+        let group = groups[n % groups.len()].clone();
+        let body = body.clone();
         tasks.push(tokio::spawn(async move {
             let mut count = 0_u64;
             while Instant::now() < until {
@@ -85,8 +88,9 @@ async fn run(
     for task in tasks {
         count += task.await.map_err(|e| ProposeError::Unknown { why: e.to_string() })??;
     }
-    let (took, cpu, after) =
-        (started.elapsed().as_secs_f64(), cpu_seconds() - cpu, host.stats().log);
+    let took = started.elapsed().as_secs_f64();
+    let cpu = cpu_seconds() - cpu;
+    let after = host.stats().log;
     println!(
         "{name:>28}: {:>8.0} entries/s, {:>5.1} us of processor each, {:>5.2} entries per fsync, fsync {:>4.0} us",
         count as f64 / took,

@@ -268,7 +268,8 @@ impl<'a> ChunkWriter<'a> {
     }
 
     fn put(&mut self) -> Result<(), CheckpointError> {
-        let (number, first) = (self.generation.number, self.generation.chunks);
+        let number = self.generation.number;
+        let first = self.generation.chunks;
         self.store.put_chunks(self.group, number, first, &self.batch)?;
         self.generation.chunks += self.batch.len() as u32;
         self.batch.clear();
@@ -345,7 +346,8 @@ pub(crate) fn read(
 ) -> Result<(), StoreFault> {
     for generation in &manifest.generations {
         let name = format!("generation {} of {group}", generation.number);
-        let (mut expected, mut crc) = (0_u32, 0_u32);
+        let mut expected = 0_u32;
+        let mut crc = 0_u32;
         store.read_chunks(group, generation.number, &mut |sequence, stored| {
             if sequence != expected {
                 return Err(fault(format!(

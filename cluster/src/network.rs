@@ -149,16 +149,20 @@ impl RaftNetwork<TypeConfig> for Peer {
     ) -> Result<AppendEntriesResponse<NodeId>, AskError> {
         if self.notices.may_defer(&rpc) {
             let (frame, _) = wire::append(&rpc, APPEND_BYTES);
-            let (transport, target, group) =
-                (self.network.transport.clone(), self.target, self.network.group);
+            let transport = self.network.transport.clone();
+            let target = self.target;
+            let group = self.network.group;
             // If the notice is lost, the next heartbeat carries the commit index.
             self.notices.defer(async move {
                 drop(transport.ask(target, group, frame, option.hard_ttl()).await)
             });
             return Ok(AppendEntriesResponse::Success);
         }
-        let (vote, prev, committed) = (rpc.vote, rpc.prev_log_id, rpc.leader_commit);
-        let (mut sent, has_entries) = (Instant::now(), !rpc.entries.is_empty());
+        let vote = rpc.vote;
+        let prev = rpc.prev_log_id;
+        let committed = rpc.leader_commit;
+        let mut sent = Instant::now();
+        let has_entries = !rpc.entries.is_empty();
         let end = rpc.entries.last().map(|e| e.log_id).or(prev);
         let (answer, last) = if rpc.entries.is_empty() {
             // A heartbeat proves that the leader is alive now, so it is always sent afresh.

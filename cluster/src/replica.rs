@@ -404,7 +404,8 @@ impl Replica {
             return;
         }
         self.held_back.store(true, Ordering::Relaxed);
-        let (mut attempts, mut ending) = (self.attempts.subscribe(), self.ending());
+        let mut attempts = self.attempts.subscribe();
+        let mut ending = self.ending();
         while self.is_over() {
             (self.ask)();
             // A closing group makes no further attempts, and cannot be reopened or deleted until this wait has ended.

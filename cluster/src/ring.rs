@@ -151,7 +151,8 @@ mod tests {
     }
 
     fn loads(placed: &[Vec<NodeId>]) -> (BTreeMap<NodeId, usize>, BTreeMap<NodeId, usize>) {
-        let (mut owned, mut held) = (BTreeMap::new(), BTreeMap::new());
+        let mut owned = BTreeMap::new();
+        let mut held = BTreeMap::new();
         for voters in placed {
             if let Some(first) = voters.first() {
                 *owned.entry(*first).or_default() += 1;

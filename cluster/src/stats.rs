@@ -25,7 +25,9 @@ pub(crate) struct LogStats {
 
 impl LogStats {
     pub(crate) fn wrote(&self, ops: &[Op], took: Duration) {
-        let (mut appends, mut count, mut bytes) = (0, 0, 0);
+        let mut appends = 0;
+        let mut count = 0;
+        let mut bytes = 0;
         for op in ops {
             if let Op::Append { entries, .. } = op {
                 appends += 1;

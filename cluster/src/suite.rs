@@ -226,7 +226,8 @@ async fn what_a_truncation_replaced_is_never_read_again() {
     let (writer, _guard) =
         LogWriter::start(log, &executor, Arc::default(), watch::Sender::new(None)).expect("starts");
     let mut log = GroupLog::open(GroupId(1), writer, 0).expect("a group's log");
-    let (mut same, mut reader) = (log.clone(), log.clone());
+    let mut same = log.clone();
+    let mut reader = log.clone();
     // Start the truncation while the append is still being written.
     let (appended, cut) = tokio::join!(
         log.blocking_append((0..10).map(|n| entry(1, n, "old"))),

@@ -104,7 +104,8 @@ pub(crate) fn append(
     limit: usize,
 ) -> (FrameBody, Option<LogId>) {
     let mut entries = Vec::with_capacity(rpc.entries.len());
-    let (mut bytes, mut cut) = (0, None);
+    let mut bytes = 0;
+    let mut cut = None;
     for entry in &rpc.entries {
         let encoded = format::encode_entry(entry);
         if !entries.is_empty() && bytes + encoded.len() > limit {

@@ -124,7 +124,8 @@ fn groups_share_fsyncs() {
         });
         futures::future::join_all(all).await;
         let log = host.stats().log;
-        let (appends, syncs) = (log.appends - before.appends, log.syncs - before.syncs);
+        let appends = log.appends - before.appends;
+        let syncs = log.syncs - before.syncs;
         assert_eq!(appends, 33 * 20);
         assert!(syncs * 5 < appends, "{syncs} fsyncs for {appends} appends");
         disk.set(Fault::None);

@@ -247,7 +247,8 @@ fn a_new_voter_wins_against_one_that_has_never_heard_of_it() {
         // candidate.
         let candidate = PeerTransport::bind(peer_config(2)).await.expect("bound");
         candidate.set_address(4, Some(world.node(4).transport.local_addr().to_string()));
-        let (term, deadline) = (world.node(3).group.term() + 3, soon());
+        let term = world.node(3).group.term() + 3;
+        let deadline = soon();
         let request = FrameBody::Vote(proto::Vote {
             vote: Some(proto::VoteRecord { term, node: 2, committed: false }),
             last: Some(proto::LogPosition { term: term - 1, node: 2, index: 1_000 }),

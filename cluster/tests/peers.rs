@@ -49,7 +49,8 @@ fn a_killed_owner_is_followed_by_another_and_nothing_acknowledged_is_lost() {
     world(async |world| {
         *world = World::of_three().await;
         let mut acknowledged = BTreeMap::new();
-        let (mut unknown, mut refused) = (Vec::new(), Vec::new());
+        let mut unknown = Vec::new();
+        let mut refused = Vec::new();
         let mut last_term = 0;
         for round in 0..3 {
             let owner = world.owner().await;
@@ -60,7 +61,8 @@ fn a_killed_owner_is_followed_by_another_and_nothing_acknowledged_is_lost() {
             let mut writers = tokio::task::JoinSet::new();
             let (tell, mut acknowledgements) = tokio::sync::mpsc::unbounded_channel();
             for writer in 0..16 {
-                let (group, tell) = (world.node(owner).group.clone(), tell.clone());
+                let group = world.node(owner).group.clone();
+                let tell = tell.clone();
                 writers.spawn(async move {
                     for n in 0.. {
                         let text = format!("{round}/{writer}/{n}");

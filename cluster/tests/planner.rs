@@ -37,7 +37,8 @@ fn loads(layout: &Layout, nodes: &[PlanNode]) -> [BTreeMap<NodeId, usize>; 2] {
 
 /// Whether every load is within 25% of the average, rounded outwards.
 fn is_even(loads: &BTreeMap<NodeId, usize>) -> bool {
-    let (sum, count) = (loads.values().sum::<usize>(), loads.len());
+    let sum = loads.values().sum::<usize>();
+    let count = loads.len();
     let most = (sum * 5).div_ceil(count * 4);
     let least = sum * 3 / (count * 4);
     loads.values().all(|load| (least..=most).contains(load))

@@ -86,7 +86,8 @@ fn the_machine_closes_its_group_and_no_other() {
     let dir = tempfile::tempdir().expect("a folder");
     killed(async {
         let host = open(dir.path()).await;
-        let (bad, good) = (Ledger::new(), Ledger::new());
+        let bad = Ledger::new();
+        let good = Ledger::new();
         *bad.panic_on.lock() = Some("bomb".to_owned());
         let one = join(&host, SHARD, &bad).await;
         let two = join(&host, GroupId(2), &good).await;

@@ -47,7 +47,9 @@ async fn is_there(channel: Channel, service: NodeId) -> Result<bool, tonic::Stat
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn other_services_are_reached_by_node_and_by_address() {
-    let (one, two, three) = (node(1, true).await, node(2, true).await, node(3, false).await);
+    let one = node(1, true).await;
+    let two = node(2, true).await;
+    let three = node(3, false).await;
     let unknown = one.transport.channel(2).expect_err("it is nowhere yet");
     assert!(
         matches!(&unknown, TransportError::Unreachable { node: 2, why } if why.contains("address is unknown"))

@@ -131,7 +131,8 @@ async fn without_certificate(to: &Node, authority: &Authority) -> std::io::Resul
 
 #[test]
 fn frames_snapshots_and_services_go_with_tls() {
-    let (authority, dir) = (Authority::new("one"), folder());
+    let authority = Authority::new("one");
+    let dir = folder();
     let tls = authority.issue(dir.path(), "127.0.0.1");
     world(async |world| {
         *world = World::new();
@@ -161,8 +162,12 @@ fn frames_snapshots_and_services_go_with_tls() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_peer_without_a_valid_certificate_is_rejected_with_a_reason() {
-    let (authority, other) = (Authority::new("one"), Authority::new("other"));
-    let (here, there, mixed, named) = (folder(), folder(), folder(), folder());
+    let authority = Authority::new("one");
+    let other = Authority::new("other");
+    let here = folder();
+    let there = folder();
+    let mixed = folder();
+    let named = folder();
     let one = Node::open(1, Some(authority.issue(here.path(), "127.0.0.1"))).await;
     let none = without_certificate(&one, &authority).await.expect_err("refused");
     assert!(none.to_string().contains("CertificateRequired"), "{none}");
@@ -194,7 +199,8 @@ async fn a_peer_without_a_valid_certificate_is_rejected_with_a_reason() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn both_sides_report_a_tls_mismatch() {
-    let (authority, dir) = (Authority::new("one"), folder());
+    let authority = Authority::new("one");
+    let dir = folder();
     let with = Node::open(1, Some(authority.issue(dir.path(), "127.0.0.1"))).await;
     let without = Node::open(2, None).await;
     without.transport.set_address(1, Some(with.address()));
@@ -222,8 +228,10 @@ async fn both_sides_report_a_tls_mismatch() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
 async fn certificates_are_renewed_without_a_restart_and_broken_ones_change_nothing() {
-    let (old, new) = (Authority::new("one"), Authority::new("other"));
-    let (here, there) = (folder(), folder());
+    let old = Authority::new("one");
+    let new = Authority::new("other");
+    let here = folder();
+    let there = folder();
     let one = Node::open(1, Some(old.issue(here.path(), "127.0.0.1"))).await;
     let two = Node::open(2, Some(old.issue(there.path(), "127.0.0.1"))).await;
     two.transport.set_address(1, Some(one.address()));
@@ -262,7 +270,8 @@ async fn certificates_are_renewed_without_a_restart_and_broken_ones_change_nothi
 
 #[tokio::test]
 async fn files_that_cannot_be_used_are_named() {
-    let (authority, dir) = (Authority::new("one"), folder());
+    let authority = Authority::new("one");
+    let dir = folder();
     let why = |tls: PeerTls| {
         let refused = Dialer::new(&PeerConfig { tls: Some(tls), ..PeerConfig::default() });
         match refused.expect_err("refused") {
@@ -288,7 +297,9 @@ async fn files_that_cannot_be_used_are_named() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_date_of_a_certificate_is_known_and_named() {
-    let (authority, here, there) = (Authority::new("one"), folder(), folder());
+    let authority = Authority::new("one");
+    let here = folder();
+    let there = folder();
     let old = Node::open(1, Some(authority.issue_until(here.path(), "127.0.0.1", 2020))).await;
     let good = Node::open(2, Some(authority.issue(there.path(), "127.0.0.1"))).await;
     let expires = |node: &Node| node.transport.figures().tls.and_then(|tls| tls.expires);

@@ -86,7 +86,8 @@ fn make(here: &Path, work: &Path, schemas: &Path) -> Result<PathBuf, String> {
         let copied = copy(here, Path::new(source), work);
         sources = sources.wrapping_add(copied.map_err(|e| format!("{source}: {e}"))?);
     }
-    let (dist, made) = (work.join("dist"), work.join("made-from"));
+    let dist = work.join("dist");
+    let made = work.join("made-from");
     let sources = format!("{sources:016x}");
     if fs::read_to_string(&made).is_ok_and(|before| before == sources) {
         return Ok(dist);
@@ -126,7 +127,8 @@ fn copy(from: &Path, path: &Path, to: &Path) -> std::io::Result<u64> {
     if path == Path::new(MADE) || name.contains(".test.ts") {
         return Ok(0);
     }
-    let (source, target) = (from.join(path), to.join(path));
+    let source = from.join(path);
+    let target = to.join(path);
     if source.is_dir() {
         fs::create_dir_all(&target)?;
         let mut all = 0_u64;

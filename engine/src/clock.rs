@@ -64,7 +64,9 @@ pub(crate) fn micros(duration: Duration) -> i64 {
 impl Clocks {
     fn read(&self) -> Reading {
         let (system, elapsed) = loop {
-            let (before, system, after) = (self.origin.elapsed(), system(), self.origin.elapsed());
+            let before = self.origin.elapsed();
+            let system = system();
+            let after = self.origin.elapsed();
             if after.saturating_sub(before) < UNINTERRUPTED {
                 break (system, micros(after));
             }
@@ -108,14 +110,16 @@ fn setting() -> Setting {
 /// The node's time. Until it is [`confirmed`], it is only an estimate, and the node neither owns
 /// shards nor changes the catalog.
 pub fn wall() -> Time {
-    let (setting, now) = (setting(), read());
+    let setting = setting();
+    let now = read();
     setting.lapsed(now).unwrap_or(now.time(setting.offset))
 }
 
 /// The node's time, or `None` until enough clocks agree on it. Code that deletes data by age must
 /// use this, unless it runs on a shard's owner, whose time is always confirmed.
 pub fn confirmed() -> Option<Time> {
-    let (setting, now) = (setting(), read());
+    let setting = setting();
+    let now = read();
     (setting.is_confirmed && setting.lapsed(now).is_none()).then(|| now.time(setting.offset))
 }
 

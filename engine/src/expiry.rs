@@ -104,9 +104,12 @@ pub fn plan(
         BTreeSet::from_iter(moved.filter(|id| !released.contains(id)).chain(unsettled));
     let mut after = record.without_trace();
     let mut seen = AllTypes(activity_from(after.expired.take().and_then(|expired| expired.seen)));
-    let (mut old, mut signals, mut messages) = (earlier.kept, 0, Follower::new(context));
+    let mut old = earlier.kept;
+    let mut signals = 0;
+    let mut messages = Follower::new(context);
     records_while(context, hash, record.first_index, |stored| {
-        let (decision, is_old) = (Decision::decode(&stored.bytes)?, stored.index < before);
+        let decision = Decision::decode(&stored.bytes)?;
+        let is_old = stored.index < before;
         if is_old && messages.add(&decision)?.iter().any(|event| messages.lacks_signal(event)) {
             seen.add(SENT_SIGNAL, decision.occurred, None);
         }

@@ -46,7 +46,8 @@ pub fn shard_rows(
     if page.window.after >= page.window.up_to {
         return Ok(page.response);
     }
-    let (mut next, mut has_progress) = (Some(page.from.customer), false);
+    let mut next = Some(page.from.customer);
+    let mut has_progress = false;
     while let Some(from) = next {
         let (slots, after) = scan::slots(replica, from..=u64::MAX, CUSTOMERS_PER_LOCK);
         for (hash, slot) in slots {
@@ -125,7 +126,8 @@ impl Page<'_> {
         let resumed = (hash == self.from.customer).then_some(self.from.index);
         let first = resumed.unwrap_or(0).max(self.window.after + 1);
         if self.selection.table() == ExportTable::Messages {
-            let (request, selection) = (self.request, self.selection);
+            let request = self.request;
+            let selection = self.selection;
             return messages::replay(
                 replica,
                 (&request.workspace, hash),

@@ -56,7 +56,8 @@ impl ClusterLevel {
 
     /// Waits until the cluster may use a feature.
     pub async fn wait_for(&self, feature: Feature) {
-        let (mut catalog, mut reached) = (self.catalog.clone(), self.reached.subscribe());
+        let mut catalog = self.catalog.clone();
+        let mut reached = self.reached.subscribe();
         while !self.has(feature) {
             tokio::select! {
                 Ok(()) = catalog.changed() => {}

@@ -188,7 +188,8 @@ pub async fn past_of(
     request: PastRequest,
     until: Instant,
 ) -> Result<PastPage, ReadError> {
-    let (mut all, keys) = (PastPage::default(), Vec::from_iter(customer.owned().cloned()));
+    let mut all = PastPage::default();
+    let keys = Vec::from_iter(customer.owned().cloned());
     for key in keys {
         let mut next = Some(0);
         while let Some(from) = next {
@@ -220,7 +221,8 @@ pub(crate) async fn all_events(
 /// Combines a customer's events into one record for each message, oldest first.
 pub fn fold(mut events: Vec<MessageEvent>) -> Vec<MessageRecord> {
     events.sort_by_key(|event| event.time);
-    let (mut positions, mut records) = (HashMap::new(), Vec::new());
+    let mut positions = HashMap::new();
+    let mut records = Vec::new();
     for event in events {
         let position = *positions.entry(event.email).or_insert_with(|| {
             records.push(MessageRecord { created_at: event.time, ..MessageRecord::default() });

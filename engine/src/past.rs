@@ -250,7 +250,8 @@ pub(crate) fn all_types(
     hash: u64,
     record: &CustomerState,
 ) -> Result<Activity, ReadError> {
-    let (mut types, mut next) = (AllTypes::default(), Some(0));
+    let mut types = AllTypes::default();
+    let mut next = Some(0);
     while let Some(from) = next {
         let request = PastRequest { all_types: true, from, ..PastRequest::default() };
         let page = page::read(context, hash, record, &request)?;
@@ -299,7 +300,8 @@ pub(crate) async fn ask(
     step: Step,
 ) -> Result<Answer, ReadError> {
     let records = context.remote.records().ok_or(ReadError::Elsewhere)?;
-    let (record, input) = (CustomerKey::new(workspace, key.clone()), Input::Link(Box::new(step)));
+    let record = CustomerKey::new(workspace, key.clone());
+    let input = Input::Link(Box::new(step));
     match records.ask(record, Arc::new(input), Instant::now() + limits::DEADLINE).await {
         Reply::Link(answer) => Ok(answer),
         _ => Err(ReadError::Elsewhere),

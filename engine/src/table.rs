@@ -250,7 +250,8 @@ impl<'a> Reader<'a> {
         for part in wire::fields(bytes) {
             let part = part?;
             if part.number == 9 {
-                let (columns, names) = (&mut self.columns, &mut self.names);
+                let columns = &mut self.columns;
+                let names = &mut self.names;
                 self.executions.add(&decided, part.bytes, columns, names)?;
             }
         }

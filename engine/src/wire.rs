@@ -56,7 +56,8 @@ pub(crate) fn without(
     mut message: &[u8],
     mut skips: impl FnMut(Field<'_>) -> bool,
 ) -> bytes::Bytes {
-    let (mut kept, mut rest) = (Vec::with_capacity(message.len()), message);
+    let mut kept = Vec::with_capacity(message.len());
+    let mut rest = message;
     while let Some(field) = take_field(&mut rest) {
         if !skips(field) {
             kept.extend_from_slice(&message[..message.len() - rest.len()]);

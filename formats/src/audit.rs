@@ -200,7 +200,8 @@ pub fn row_name(shard: Option<u32>, number: u64) -> String {
 /// # Errors
 /// Describes the first problem, with its line number.
 pub fn verify(mut file: impl BufRead, mut visit: impl FnMut(AuditRow)) -> Result<Verified, String> {
-    let (mut digest, mut verified) = (Sha256::new(), None::<Verified>);
+    let mut digest = Sha256::new();
+    let mut verified = None::<Verified>;
     let mut text = String::new();
     for number in 1_u64.. {
         let at_line = |why: String| format!("line {number}: {why}");
@@ -216,7 +217,8 @@ pub fn verify(mut file: impl BufRead, mut visit: impl FnMut(AuditRow)) -> Result
                 return Err("the export was written by a later version of Sojourn; verify it with that version".into());
             }
             (Line::Header(header), None) => {
-                let (rows, chains) = (0, BTreeMap::new());
+                let rows = 0;
+                let chains = BTreeMap::new();
                 verified = Some(Verified { header, rows, chains });
             }
             (Line::Row(row), Some(verified)) => {
@@ -269,7 +271,8 @@ impl Verified {
                 _ => {}
             }
         }
-        let (last, hash) = (row.number, row.hash.clone());
+        let last = row.number;
+        let hash = row.hash.clone();
         self.chains.insert(row.shard, Chain { first, last, hash });
         self.rows += 1;
         Ok(())

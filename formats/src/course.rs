@@ -58,7 +58,8 @@ impl Course {
     /// Records a row under its first identifier, and returns the time of that identifier's previous row.
     fn previous_time(&mut self, signal: &Signal) -> Option<i64> {
         let identifier = signal.wire.identifiers.first()?;
-        let (name, value) = (&identifier.name, identifier.value.trim());
+        let name = &identifier.name;
+        let value = identifier.value.trim();
         let folded: String = if value.is_ascii() {
             value.to_ascii_lowercase()
         } else {

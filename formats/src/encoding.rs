@@ -109,7 +109,8 @@ fn declared(start: &[u8]) -> io::Result<Option<&'static Encoding>> {
 
 /// Whether a sample looks like UTF-8: it has at least as many valid non-ASCII characters as invalid sequences.
 fn is_utf8(start: &[u8]) -> bool {
-    let (mut right, mut wrong) = (0, 0);
+    let mut right = 0;
+    let mut wrong = 0;
     let mut chunks = start.utf8_chunks().peekable();
     while let Some(chunk) = chunks.next() {
         right += chunk.valid().chars().filter(|c| !c.is_ascii()).count();
@@ -125,7 +126,8 @@ fn is_utf8(start: &[u8]) -> bool {
 /// script instead. Symbols or capitals inside words suggest a Central European, DOS or classic Mac encoding.
 fn is_western(text: &[u8]) -> bool {
     let letter = |byte: u8| byte.is_ascii_alphabetic() || byte >= 0xc0;
-    let (mut beyond, mut pairs) = (0, 0);
+    let mut beyond = 0;
+    let mut pairs = 0;
     for (at, byte) in text.iter().enumerate().filter(|(_, byte)| !byte.is_ascii()) {
         let before = at.checked_sub(1).map_or(b' ', |at| text[at]);
         let after = text.get(at + 1).copied().unwrap_or(b' ');

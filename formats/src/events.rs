@@ -197,8 +197,8 @@ impl Events {
                 }
             }
             let taken = &bytes[..taken];
-            let (length, ends) =
-                (taken.len(), taken.iter().filter(|byte| **byte == b'\n').count() as u64);
+            let length = taken.len();
+            let ends = taken.iter().filter(|byte| **byte == b'\n').count() as u64;
             self.buffer.extend_from_slice(taken);
             self.reader.consume(length);
             self.ends += ends;

@@ -11,7 +11,8 @@ pub(crate) fn filled<'m, P: Copy, E>(
     let any_filled = mapped.clone().any(|(_, place)| !is_blank(place));
     let used = mapped.filter(|(_, place)| !any_filled || !is_blank(*place));
     used.map(|(name, place)| {
-        let (name, value) = (name.to_owned(), read(place)?);
+        let name = name.to_owned();
+        let value = read(place)?;
         Ok(v1::Identifier { name, value })
     })
     .collect()

@@ -33,7 +33,9 @@ pub(super) fn signal_data(value: &Value) -> String {
 
 /// Counts quotes and punctuation. However the text is indented or escaped, its compact form is at least this long.
 pub(super) fn structure_bytes(json: &[u8]) -> usize {
-    let (mut count, mut quoted, mut escaped) = (0, false, false);
+    let mut count = 0;
+    let mut quoted = false;
+    let mut escaped = false;
     for &byte in json {
         match byte {
             _ if escaped => escaped = false,
@@ -84,7 +86,8 @@ impl<'de> Visitor<'de> for Child {
 
     fn visit_seq<A: SeqAccess<'de>>(self, mut elements: A) -> Result<Self::Value, A::Error> {
         let wanted = self.0.parse::<usize>().ok();
-        let (mut found, mut index) = (None, 0);
+        let mut found = None;
+        let mut index = 0;
         while let Some(element) = elements.next_element::<&RawValue>()? {
             if Some(index) == wanted {
                 found = Some(element);

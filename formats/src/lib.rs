@@ -189,8 +189,9 @@ impl Reader {
             let text = "--stage-column applies only to tables: csv, xlsx and parquet";
             return Err(OpenError::Mapping(text.to_owned()));
         }
-        let (mut read, mut size, mut notes) =
-            (opened.read.clone(), opened.size, opened.notes.clone());
+        let mut read = opened.read.clone();
+        let mut size = opened.size;
+        let mut notes = opened.notes.clone();
         let rows = match format {
             Format::Csv => Rows::Csv(Box::new(csv::CsvRows::new(opened, settings, name)?)),
             Format::Cloudevents if settings.kind.is_some() || settings.constant.is_some() => {

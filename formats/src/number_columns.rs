@@ -46,7 +46,8 @@ pub(crate) fn is_code(name: &str) -> bool {
 /// `unit_price`, `amount_eur` and `cost_per_click` are measures, but `sales_order` is not.
 fn is_measure(name: &str) -> bool {
     let name = name.split_once("_per_").map_or(name, |(measure, _)| measure);
-    let (first, last) = (name.split('_').next(), name.rsplit('_').next());
+    let first = name.split('_').next();
+    let last = name.rsplit('_').next();
     last.is_some_and(|word| MEASURES.contains(&word))
         || matches!(first, Some("amount" | "total" | "revenue" | "quantity"))
 }
@@ -195,7 +196,8 @@ pub(crate) fn choose(
     decimal_comma: Option<bool>,
     is_workbook: bool,
 ) -> NumberColumns {
-    let (mut found, mut names) = (NumberColumns::default(), Vec::new());
+    let mut found = NumberColumns::default();
+    let mut names = Vec::new();
     for column in candidates {
         let name = &column.name;
         let why = match column.mark(decimal_comma, is_workbook) {

@@ -40,7 +40,8 @@ pub fn cloud_event(mut event: Value) -> Result<v1::Signal, RowError> {
                 "expected NAME=VALUE, for example email=ada@example.com",
             ));
         };
-        let (name, value) = (name.trim().to_owned(), value.trim().to_owned());
+        let name = name.trim().to_owned();
+        let value = value.trim().to_owned();
         mapping.customer = vec![Identifier::new(name, CUSTOMER)];
         *customer = value.into();
     }

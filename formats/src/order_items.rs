@@ -71,7 +71,8 @@ impl OrderItems {
     }
 
     pub fn note(&self) -> Option<String> {
-        let (column, line) = (&self.column, self.first_line);
+        let column = &self.column;
+        let line = self.first_line;
         let rows = match self.repeated {
             0 => return None,
             1 => format!("line {line} repeats"),

@@ -198,7 +198,8 @@ impl RecordRows {
         let Some(consent) = &self.consent else {
             return Ok(Mark::Unchanged);
         };
-        let (settings, fields) = (&self.settings, table::fields(record));
+        let settings = &self.settings;
+        let fields = table::fields(record);
         let named = fields.iter().map(|(name, text)| {
             (name.as_str(), if settings.is_missing(text) { "" } else { text.as_str() })
         });

@@ -314,7 +314,8 @@ impl ReadSettings {
         if self.keep_types || self.constant.is_some() {
             return Vec::new();
         }
-        let (mut seen, mut activities) = (HashSet::new(), Vec::new());
+        let mut seen = HashSet::new();
+        let mut activities = Vec::new();
         for mut reader in readers {
             while let Ok(Some(row)) = reader.next_row() {
                 if self.max_bytes.is_some() && seen.len() > UPLOAD_ACTIVITIES {

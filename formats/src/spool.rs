@@ -118,7 +118,8 @@ impl Spool {
     /// # Errors
     /// When a temporary file cannot be written.
     pub fn push(&mut self, file: u32, row: &Row) -> io::Result<()> {
-        let (mut customer, mut order) = (0, self.count);
+        let mut customer = 0;
+        let mut order = self.count;
         if let Ok(signal) = &row.signal {
             self.course.see(signal);
             let mut time = signal.wire.time.unwrap_or(self.time);

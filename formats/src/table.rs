@@ -39,7 +39,8 @@ impl Preamble {
     /// Reads ahead to row `index`, and returns whether the preamble has that row.
     pub fn has_row(&mut self, index: usize) -> io::Result<bool> {
         while self.rows.len() <= index && index < PREAMBLE {
-            let (start, line) = (self.bytes.len(), self.next_line);
+            let start = self.bytes.len();
+            let line = self.next_line;
             self.read_row()?;
             let row = &self.bytes[start..];
             if row.is_empty() {
@@ -100,7 +101,8 @@ impl Preamble {
 
     /// Appends a row and its line end to `bytes`. The separator is not known yet, so a quote may follow any of them.
     fn read_row(&mut self) -> io::Result<()> {
-        let (mut is_quoted, mut may_open) = (false, true);
+        let mut is_quoted = false;
+        let mut may_open = true;
         while self.bytes.len() < PREAMBLE_BYTES {
             let bytes = self.text.fill_buf()?;
             let end = bytes.iter().position(|byte| {

@@ -256,7 +256,8 @@ fn a_row_without_an_id_column_has_one_wherever_it_is() {
         let id = |row: &String| row.split(' ').nth(1).unwrap_or_default().to_owned();
         rows.iter().map(id).collect()
     };
-    let (row, new) = ("2026-03-05T09:00:00Z,1,A\n", "2026-03-06T09:00:00Z,1,A\n");
+    let row = "2026-03-05T09:00:00Z,1,A\n";
+    let new = "2026-03-06T09:00:00Z,1,A\n";
     let time = "time = \"time\"";
     let old = ids(&format!("time,app,act\n{row}{row}"), time);
     assert_ne!(old[0], old[1], "two equal rows are two");

@@ -154,7 +154,8 @@ impl Unpacker {
             if let Some((_, why)) = UNSUPPORTED.iter().find(|(magic, _)| start.starts_with(magic)) {
                 return Err(invalid(*why));
             }
-            let (is_gzip, is_xz) = (start.starts_with(GZIP), start.starts_with(XZ));
+            let is_gzip = start.starts_with(GZIP);
+            let is_xz = start.starts_with(XZ);
             let is_zip = ZIP.iter().any(|magic| start.starts_with(magic));
             let is_parquet = start.starts_with(PARQUET);
             let source = source.take();

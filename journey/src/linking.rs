@@ -93,7 +93,8 @@ pub struct Latest {
 impl Conflict {
     /// The message that tells the sender, in the signal's receipt, why the identifier was not linked.
     pub fn note(&self) -> String {
-        let (identifier, reason) = (&self.identifier, &self.reason);
+        let identifier = &self.identifier;
+        let reason = &self.reason;
         format!("{identifier}{NOT_LINKED}{reason}")
     }
 }

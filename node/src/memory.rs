@@ -26,7 +26,8 @@ thread_local! {
 
 /// Called by an idle worker, to release its blocks that other threads have freed.
 pub fn give_back() {
-    let (at, last) = (Instant::now(), LAST.get());
+    let at = Instant::now();
+    let last = LAST.get();
     if last.is_some_and(|last| at - last.at < EVERY) {
         return;
     }

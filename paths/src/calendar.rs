@@ -144,6 +144,7 @@ fn month_of_day(day: i64) -> i64 {
     let quarters = 4 * (day + 719_468) + 3;
     let century = quarters.div_euclid(146_097);
     let quarters = quarters.rem_euclid(146_097) as u32 | 3;
-    let (year, day) = (quarters / 1_461, quarters % 1_461 / 4);
+    let year = quarters / 1_461;
+    let day = quarters % 1_461 / 4;
     1_200 * century + i64::from(12 * year + (5 * day + 2) / 153 + 2)
 }

@@ -148,7 +148,8 @@ impl Draft {
     /// and times, and returns the stages visited.
     pub fn prove(&self, log: &Log, walk: impl Fn(&[(&str, i64)]) -> Vec<String>) -> Proof {
         let every = (self.customers as usize).div_ceil(TRIED).max(1);
-        let (mut proof, mut number) = (Proof::default(), 0);
+        let mut proof = Proof::default();
+        let mut number = 0;
         log.each(|case| {
             if !self.followed.contains(case.activities) {
                 return;

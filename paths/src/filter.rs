@@ -260,7 +260,8 @@ impl Filter {
     }
 
     fn conditions(&self, scope: Scope<'_>, depth: usize) -> Result<Vec<Condition>, ReportError> {
-        let (log, zone) = (scope.log, scope.query.zone());
+        let log = scope.log;
+        let zone = scope.query.zone();
         let mut all: Vec<Condition> = Vec::new();
         if depth > DEEPEST {
             return Err(ReportError::Filter("`not` and `any` are nested too deeply"));
@@ -334,7 +335,10 @@ impl Filter {
         };
         let test = Test::All(Test::each(log, where_, Counts::Events));
         let any = |names: &[String]| (!names.is_empty()).then(|| chosen(log, names));
-        let (is, next, at, end) = (any(is), any(next), at.resolve(zone), log.end());
+        let is = any(is);
+        let next = any(next);
+        let at = at.resolve(zone);
+        let end = log.end();
         all.push(Box::new(move |case| {
             (0..case.activities.len()).any(|place| {
                 let follows = case.activities.get(place + 1).copied().unwrap_or(end);
@@ -352,7 +356,9 @@ impl Filter {
     fn on_steps(&self, log: &Log, all: &mut Vec<Condition>) -> Result<(), ReportError> {
         let wait = self.wait_s.micros();
         if let Some(Pair(from, to)) = &self.directly {
-            let (from, to, wait) = (chosen(log, from), chosen(log, to), wait.clone());
+            let from = chosen(log, from);
+            let to = chosen(log, to);
+            let wait = wait.clone();
             all.push(Box::new(move |case| {
                 let mut pairs = case.activities.windows(2).zip(case.times.windows(2));
                 pairs.any(|(two, times)| {
@@ -363,7 +369,8 @@ impl Filter {
             }));
         }
         if let Some(Pair(from, to)) = &self.later {
-            let (from, to) = (chosen(log, from), chosen(log, to));
+            let from = chosen(log, from);
+            let to = chosen(log, to);
             all.push(Box::new(move |case| comes_later(case, &from, &to, &wait)));
         } else if self.directly.is_none() && self.wait_s != Range::default() {
             return Err(ReportError::Filter("`wait_s` needs `directly` or `later`"));
@@ -388,7 +395,8 @@ impl Filter {
             let touching = self.touching.resolve(zone);
             all.push(Box::new(move |case| case.times.iter().any(|time| touching.contains(time))));
         }
-        let (events, duration) = (self.events, self.duration_s.micros());
+        let events = self.events;
+        let duration = self.duration_s.micros();
         let [begun, ended, inside] =
             [self.begun, self.ended, self.inside].map(|span| span.resolve(zone));
         all.push(Box::new(move |case| {

@@ -200,14 +200,16 @@ impl Log {
         if show {
             activities.show_aliases();
         }
-        let (variables, values) = (self.variables.clone(), self.values.clone());
+        let variables = self.variables.clone();
+        let values = self.values.clone();
         Log::new(activities, variables, values, self.cases.clone())
     }
 
     /// Returns the same log with only these variables. Each is a new name, with the index that the variable had when the
     /// log was built. The events are shared rather than copied.
     pub fn with_variables(&self, variables: Vec<(String, usize)>) -> Log {
-        let (activities, values) = (self.activities.clone(), self.values.clone());
+        let activities = self.activities.clone();
+        let values = self.values.clone();
         Log::new(activities, variables, values, self.cases.clone())
     }
 

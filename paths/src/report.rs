@@ -159,7 +159,8 @@ pub fn make_with_definition<L: Borrow<Log>>(
         groups.push((definition.for_query(query, names), Vec::new()));
     }
     let has_warnings = request.names.contains(&WARNINGS);
-    let (mut reports, mut warnings) = (Map::new(), Vec::new());
+    let mut reports = Map::new();
+    let mut warnings = Vec::new();
     for (definition, mut names) in groups {
         names.extend(has_warnings.then_some(WARNINGS));
         let log = view(&definition);

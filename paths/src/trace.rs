@@ -85,7 +85,8 @@ pub fn steps_with(bytes: &[u8], with_start: bool) -> Steps<'_> {
 
 /// Encodes events in the trace format, including their start times if `with_start` is set.
 pub fn packed(steps: impl IntoIterator<Item = Step>, with_start: bool) -> Vec<u8> {
-    let (mut bytes, mut before) = (Vec::new(), 0);
+    let mut bytes = Vec::new();
+    let mut before = 0;
     for step in steps {
         write(&mut bytes, step, before, with_start);
         before = step.time;

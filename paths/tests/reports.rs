@@ -495,7 +495,8 @@ fn of_sixty_days(late: (u64, i64)) -> Log {
         let time = 1_760_000_000_000_000 + (number as i64 * 60 * 24 * HOUR) / 3_000;
         let (called, hours) = if number < 2_650 { (6, 5) } else { late };
         // Vary consecutive customers, while keeping the proportion exact in every ten.
-        let (turn, jitter) = (number * 7 % 10, (number * 13 % 60) as i64 * HOUR / 60);
+        let turn = number * 7 % 10;
+        let jitter = (number * 13 % 60) as i64 * HOUR / 60;
         let second = if turn < called { "called" } else { "written to" };
         for (activity, time) in [("asked", time), (second, time + hours * HOUR + jitter)] {
             let event = Event { case: &number.to_string(), activity, time, start: None };

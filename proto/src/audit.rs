@@ -57,7 +57,8 @@ static FIELDS: LazyLock<HashMap<String, Vec<(u32, String)>>> = LazyLock::new(|| 
 
 /// The names of the top-level fields that differ between two messages.
 pub fn changed_fields<M: Name>(old: &M, new: &M) -> Vec<String> {
-    let (old, new) = (encoded_fields(old), encoded_fields(new));
+    let old = encoded_fields(old);
+    let new = encoded_fields(new);
     let fields = FIELDS.get(&M::full_name()).into_iter().flatten();
     let changed = fields.filter(|(number, _)| old.get(number) != new.get(number));
     changed.map(|(_, name)| name.clone()).collect()
@@ -65,7 +66,8 @@ pub fn changed_fields<M: Name>(old: &M, new: &M) -> Vec<String> {
 
 fn encoded_fields(message: &impl Message) -> BTreeMap<u32, Vec<u8>> {
     let encoded = message.encode_to_vec();
-    let (mut rest, mut fields) = (encoded.as_slice(), BTreeMap::<u32, Vec<u8>>::new());
+    let mut rest = encoded.as_slice();
+    let mut fields = BTreeMap::<u32, Vec<u8>>::new();
     while let Ok((number, wire_type)) = decode_key(&mut rest) {
         let start = rest;
         if skip_field(wire_type, number, &mut rest, DecodeContext::default()).is_err() {

@@ -36,7 +36,8 @@ pub fn render_email(text: &str, syntax: Syntax) -> Result<Vec<u8>, String> {
         Ok(Source::Layout(layout)) => Some(layout),
         _ => None,
     };
-    let (customer, base) = (crate::customer(), Base::default());
+    let customer = crate::customer();
+    let base = Base::default();
     let mut execution = preview::blank_execution(&customer, Time(0));
     let vars = [("v", "<é & \"=?\n".to_owned()), ("long", "word ".repeat(20_000))];
     execution.vars.extend(vars.map(|(name, text)| (name.to_owned(), Value::String(text))));

@@ -132,7 +132,8 @@ impl Shared {
         wrong: bool,
     ) -> impl Future<Output = Answer> + use<> {
         let number = self.numbers[which].fetch_add(1, Ordering::Relaxed);
-        let (id, begun) = (signal.signal_id().to_owned(), self.now());
+        let id = signal.signal_id().to_owned();
+        let begun = self.now();
         let pending = client.enqueue(signal.clone()).await;
         let shared = self.clone();
         async move {

@@ -27,7 +27,8 @@ impl Nemesis {
         self.whole().await?;
         copy.is_refused("copy").await?;
         self.cluster.kill(place)?;
-        let (original, data) = (self.cluster.node(place).copy()?, self.cluster.node(place).data());
+        let original = self.cluster.node(place).copy()?;
+        let data = self.cluster.node(place).data();
         copy_folder(&copy.data(), &data)?;
         self.cluster.begin_again(place)?;
         self.cluster.node_mut(place).is_refused("older copy").await?;

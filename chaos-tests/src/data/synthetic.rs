@@ -208,7 +208,8 @@ mod tests {
     #[test]
     fn events_share_instants_and_are_reported_late() -> Result<()> {
         let log = log(1, 3_000);
-        let (mut together, mut late) = (0, 0);
+        let mut together = 0;
+        let mut late = 0;
         let mut last: HashMap<&str, (Timestamp, &str)> = HashMap::new();
         for row in &log.rows {
             let time: Timestamp = row.time.parse()?;

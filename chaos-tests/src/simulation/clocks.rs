@@ -32,7 +32,8 @@ pub struct NodeClock {
 impl NodeClock {
     /// A clock that is `skew` microseconds ahead, and was confirmed at the start of the simulation.
     pub fn new(skew: i64) -> NodeClock {
-        let (system, steady) = (Time(EPOCH + skew), Span(0));
+        let system = Time(EPOCH + skew);
+        let steady = Span(0);
         let remembered = Remembered { time: system, steady: Some(steady) };
         NodeClock {
             skew,
@@ -75,7 +76,8 @@ impl NodeClock {
     }
 
     fn sample(&self, now: u64) -> Sample {
-        let (Reading { system, steady }, (time, is_confirmed)) = (self.read(now), self.time(now));
+        let Reading { system, steady } = self.read(now);
+        let (time, is_confirmed) = self.time(now);
         Sample { system, confirmed: is_confirmed.then_some(time), asked: steady, answered: steady }
     }
 

@@ -171,7 +171,8 @@ impl Simulation {
         }
         let over = Arc::new(Mutex::new(false));
         change.asked = Some((owner, node.life(), over.clone()));
-        let (wanted, newcomer) = (change.wanted.clone(), change.newcomer);
+        let wanted = change.wanted.clone();
+        let newcomer = change.newcomer;
         let ready = change.ready.clone();
         let group = replica.group;
         node.spawn(async move {
@@ -205,7 +206,8 @@ impl Simulation {
             return false;
         };
         if !*change.confirmed.lock() {
-            let (over, confirmed) = (Arc::new(Mutex::new(false)), change.confirmed.clone());
+            let over = Arc::new(Mutex::new(false));
+            let confirmed = change.confirmed.clone();
             change.asked = Some((owner, node.life(), over.clone()));
             let wanted = change.wanted.clone();
             node.spawn(async move {

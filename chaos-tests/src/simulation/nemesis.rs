@@ -79,14 +79,16 @@ impl Simulation {
             self.pause(id, micros, "paused");
         }
         if self.outage_happens(self.plan.freezes) {
-            let (id, micros) = (self.some_node(), self.dice.below(SHORT_FREEZE));
+            let id = self.some_node();
+            let micros = self.dice.below(SHORT_FREEZE);
             self.pause(id, micros, "frozen briefly");
         }
         if self.nemesis.slow_until.take_if(|until| *until <= now).is_some() {
             self.nodes.values().for_each(|node| node.delay_writes(0));
         }
         if self.nemesis.slow_until.is_none() && self.happens(self.plan.slow_disks) {
-            let (one, all) = (self.some_node(), self.dice.once_in(2));
+            let one = self.some_node();
+            let all = self.dice.once_in(2);
             for node in self.nodes.values().filter(|node| all || node.id == one) {
                 let most = if self.dice.once_in(4) { 2_900_000 } else { 900_000 };
                 node.delay_writes(100_000 + self.dice.below(most));
@@ -111,14 +113,16 @@ impl Simulation {
             self.count("wires cut");
         }
         if self.outage_happens(self.plan.disks) {
-            let (id, after) = (self.some_node(), self.dice.below(30));
+            let id = self.some_node();
+            let after = self.dice.below(30);
             if let Some(node) = self.nodes.get(&id) {
                 node.fail_log(after);
                 self.count("log refused");
             }
         }
         if self.outage_happens(self.plan.histories) {
-            let (id, after) = (self.some_node(), self.dice.below(40));
+            let id = self.some_node();
+            let after = self.dice.below(40);
             if let Some(node) = self.nodes.get(&id) {
                 node.fail_history(after);
                 self.count("history refused");
@@ -129,7 +133,8 @@ impl Simulation {
             self.nodes.values().for_each(|n| n.fail_checkpoints(None));
         }
         if self.nemesis.stores_until.is_none() && self.happens(self.plan.stores) {
-            let (id, after) = (self.some_node(), self.dice.below(20));
+            let id = self.some_node();
+            let after = self.dice.below(20);
             if let Some(node) = self.nodes.get(&id) {
                 node.fail_checkpoints(Some(after));
             }

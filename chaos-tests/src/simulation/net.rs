@@ -449,7 +449,8 @@ impl Transport for NodeNet {
         body: FrameBody,
         within: Duration,
     ) -> BoxFuture<'static, Result<FrameBody, TransportError>> {
-        let (net, from) = (self.net.clone(), self.node);
+        let net = self.net.clone();
+        let from = self.node;
         Box::pin(async move {
             let (token, asked) = net.ask(from, to, group, body);
             let _waiting = Waiting { net, token };
@@ -462,7 +463,8 @@ impl Transport for NodeNet {
     }
 
     fn open_snapshot(&self, to: NodeId) -> BoxFuture<'static, Result<SnapshotOut, TransportError>> {
-        let (net, from) = (self.net.clone(), self.node);
+        let net = self.net.clone();
+        let from = self.node;
         Box::pin(async move { net.open(from, to) })
     }
 

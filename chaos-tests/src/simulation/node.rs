@@ -250,8 +250,9 @@ impl Node {
         let Some(part) = self.parts.get(&id).cloned() else {
             return;
         };
-        let (host, replicas, record) =
-            (run.host.clone(), run.replicas.clone(), self.record.clone());
+        let host = run.host.clone();
+        let replicas = run.replicas.clone();
+        let record = self.record.clone();
         let node = self.id;
         let shards = run.shards.clone().filter(|_| id != GroupId::CATALOG);
         if matches!(part, Part::Leaves) {

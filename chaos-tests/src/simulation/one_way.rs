@@ -49,7 +49,8 @@ impl Simulation {
             .map(|other| if is_inbound { (*other, victim) } else { (victim, *other) });
         self.net.set_blocked(calls.collect());
         self.count("one-way takeover");
-        let (deadline, mut unserved_at) = (self.now + TAKEN_OVER_WITHIN, self.now);
+        let deadline = self.now + TAKEN_OVER_WITHIN;
+        let mut unserved_at = self.now;
         while self.now < unserved_at + STABLE_FOR {
             self.hand_over_if_impaired();
             self.step();

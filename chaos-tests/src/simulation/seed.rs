@@ -93,8 +93,12 @@ impl Plan {
             3 => often,
             _ => often / 3,
         };
-        let (crashes, stands, cuts) = (rate(2_000), rate(3_000), rate(2_000));
-        let (disks, stores, transfers) = (rate(6_000), rate(5_000), rate(1_500));
+        let crashes = rate(2_000);
+        let stands = rate(3_000);
+        let cuts = rate(2_000);
+        let disks = rate(6_000);
+        let stores = rate(5_000);
+        let transfers = rate(1_500);
         let moves = rate(3_000);
         let wires = match dice.below(4) {
             0 => Wires::GOOD,

@@ -97,7 +97,9 @@ fn candidates(plan: &Plan, name: &'static str) -> Vec<u64> {
 
 /// Finds overrides that make a plan smaller while `is_broken` still holds.
 pub fn shrink(plan: &Plan, mut is_broken: impl FnMut(&Plan) -> bool) -> Vec<Setting> {
-    let (mut least, mut settings, mut runs) = (plan.clone(), Vec::<Setting>::new(), 0);
+    let mut least = plan.clone();
+    let mut settings = Vec::<Setting>::new();
+    let mut runs = 0;
     loop {
         let mut smaller = false;
         for name in NAMES {

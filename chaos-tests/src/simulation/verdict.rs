@@ -151,7 +151,8 @@ impl Simulation {
             broken.extend(self.judge_merges());
             broken.extend(self.judge_audiences());
         }
-        let (mut fired, mut settled) = (0, 0);
+        let mut fired = 0;
+        let mut settled = 0;
         if let Some(common) = &self.common
             && broken.is_empty()
         {

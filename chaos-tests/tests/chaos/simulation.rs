@@ -80,8 +80,11 @@ fn a_simulation_loses_a_disk_and_restores_its_backups() -> Result<()> {
 #[test]
 #[ignore = "slow"]
 fn merges_lose_and_duplicate_nothing() -> Result<()> {
-    let (mut linked, mut unlinked, mut backups) = (0, 0, 0);
-    let (mut claimed, mut crashes) = (0, [0, 0]);
+    let mut linked = 0;
+    let mut unlinked = 0;
+    let mut backups = 0;
+    let mut claimed = 0;
+    let mut crashes = [0, 0];
     for seed in 1..=8 {
         let ended = simulation::run(&Plan {
             merges: 30,
@@ -231,11 +234,16 @@ fn simulated_shards_violate_no_invariant() -> Result<()> {
 }
 
 fn no_shards_break_a_promise(without: &[u64], with: &[u64]) -> Result<()> {
-    let (mut acknowledged, mut again, mut fired, mut settled) = (0, 0, 0, 0);
-    let (mut commands, mut published) = (0, 0);
+    let mut acknowledged = 0;
+    let mut again = 0;
+    let mut fired = 0;
+    let mut settled = 0;
+    let mut commands = 0;
+    let mut published = 0;
     let worlds = (without.len() + with.len()) as u64;
     let without = without.iter().map(|seed| {
-        let (commands, publishes) = (0, 0);
+        let commands = 0;
+        let publishes = 0;
         let plan = Plan::of_shards(*seed);
         let set = " --set commands=0 --set publishes=0";
         (Plan { commands, publishes, ..plan }, set)
@@ -279,8 +287,10 @@ fn no_shards_break_a_promise(without: &[u64], with: &[u64]) -> Result<()> {
 #[ignore = "slow"]
 fn the_same_seed_is_the_same_world() -> Result<()> {
     for plan in [Plan::of(11), Plan::of_shards(14)] {
-        let (seed, plan) = (plan.seed, Plan { fault_phase: 5_000, ..plan });
-        let (once, again) = (simulation::run(&plan)?, simulation::run(&plan)?);
+        let seed = plan.seed;
+        let plan = Plan { fault_phase: 5_000, ..plan };
+        let once = simulation::run(&plan)?;
+        let again = simulation::run(&plan)?;
         ensure!(once.seen == again.seen, "seed {seed}: {once:?}, then {again:?}");
     }
     Ok(())

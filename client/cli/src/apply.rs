@@ -80,7 +80,8 @@ pub(super) async fn run(
     };
     report::problems(root, &plan.problems, output);
     let errors = plan.problems.iter().filter(|p| p.is_error()).count();
-    let (mut statuses, mut failure) = (Vec::new(), None);
+    let mut statuses = Vec::new();
+    let mut failure = None;
     if errors > 0 {
         let text = format!("nothing was changed because of {}", count_of(errors, "error"));
         failure = Some(CliError::no(text));
@@ -229,7 +230,8 @@ async fn execute(
     plan: &mut Plan,
     mut interrupt: BoxFuture<'static, ()>,
 ) -> (Vec<Status>, Option<CliError>) {
-    let (mut statuses, mut failure) = (Vec::new(), None);
+    let mut statuses = Vec::new();
+    let mut failure = None;
     for change in &plan.changes {
         let sent = tokio::select! {
             sent = send(client, change) => sent.map_err(CliError::from),

@@ -136,7 +136,8 @@ async fn list(
             oldest_first: false,
         })
     };
-    let (mut rows, mut pager) = (Vec::new(), Pager::reading());
+    let mut rows = Vec::new();
+    let mut pager = Pager::reading();
     while rows.len() < limit
         && let Some(page) = pager.next(|token| fetch(token, limit - rows.len())).await?
     {

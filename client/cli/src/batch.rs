@@ -228,7 +228,8 @@ pub(super) async fn run(
         BatchCommand::Pause(args) => client.pause_batch(args.number, args.who.name()).await?,
         BatchCommand::Cancel(args) => client.cancel_batch(args.number, args.who.name()).await?,
         BatchCommand::Resume(ResumeArgs { batch, rate }) => {
-            let (rate, actor) = (rate.unwrap_or_default(), batch.who.name());
+            let rate = rate.unwrap_or_default();
+            let actor = batch.who.name();
             client.resume_batch(batch.number, rate, actor).await?
         }
     };
@@ -325,7 +326,8 @@ async fn results(
     let outcome = args.outcome.map(OutcomeArg::wire);
     let fetch =
         |token: String| async move { client.batch_results(args.number, outcome, &token).await };
-    let (mut printer, mut pager) = (print::Results::new(), Pager::reading());
+    let mut printer = print::Results::new();
+    let mut pager = Pager::reading();
     while let Some(page) = pager.next(fetch).await? {
         printer.add(page.results, output);
     }

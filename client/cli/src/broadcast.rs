@@ -161,7 +161,8 @@ pub(super) async fn run(
             client.cancel_broadcast(&args.name, args.who.name()).await?
         }
         BroadcastCommand::Resume(ResumeArgs { broadcast, at_most }) => {
-            let (name, actor) = (&broadcast.name, broadcast.who.name());
+            let name = &broadcast.name;
+            let actor = broadcast.who.name();
             client.resume_broadcast(name, at_most, actor).await?
         }
     };

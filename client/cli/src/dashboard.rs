@@ -185,7 +185,8 @@ pub(super) async fn run(
             })?;
             print::result(&result, output);
             let failed = result.cards.iter().filter(|card| !card.error.is_empty());
-            let (failed, all) = (failed.count(), result.cards.len());
+            let failed = failed.count();
+            let all = result.cards.len();
             if failed > 0 {
                 let text = format!("{failed} of {all} cards could not be computed");
                 return Err(CliError::no(text));

@@ -303,31 +303,37 @@ pub(super) async fn run(
             }
         }
         ExecutionCommand::Override(args) => {
-            let (execution, command) = (args.execution.reference()?, args.by.command());
+            let execution = args.execution.reference()?;
+            let command = args.by.command();
             let moved = client.override_(&execution, &args.to, args.run_actions, &command);
             commanded(moved.await, &command, output)?;
         }
         ExecutionCommand::Migrate(args) => {
-            let (execution, command) = (args.execution.reference()?, args.by.command());
+            let execution = args.execution.reference()?;
+            let command = args.by.command();
             let migration = args.versions.migration()?;
             let migrated = client.migrate(&execution, &migration, &command).await;
             commanded(migrated, &command, output)?;
         }
         ExecutionCommand::Hold(args) => {
-            let (execution, command) = (args.execution.reference()?, args.by.command());
+            let execution = args.execution.reference()?;
+            let command = args.by.command();
             commanded(client.hold(&execution, &command).await, &command, output)?;
         }
         ExecutionCommand::Clear(args) => {
-            let (execution, command) = (args.execution.reference()?, args.by.command());
+            let execution = args.execution.reference()?;
+            let command = args.by.command();
             let cleared = client.clear_incident(&execution, &command).await;
             commanded(cleared, &command, output)?;
         }
         ExecutionCommand::Resume(args) => {
-            let (execution, command) = (args.execution.reference()?, args.by.command());
+            let execution = args.execution.reference()?;
+            let command = args.by.command();
             commanded(client.resume(&execution, &command).await, &command, output)?;
         }
         ExecutionCommand::Stop(args) => {
-            let (execution, command) = (args.execution.reference()?, args.by.command());
+            let execution = args.execution.reference()?;
+            let command = args.by.command();
             let stopped = client.stop(&execution, args.outcome.as_deref(), &command);
             commanded(stopped.await, &command, output)?;
         }

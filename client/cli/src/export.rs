@@ -189,7 +189,8 @@ impl ExportArgs {
 
 impl Job {
     async fn start(&self) -> Result<v1::StartExportResponse, CliError> {
-        let (selection, after) = (self.selection.clone(), self.after.as_deref());
+        let selection = self.selection.clone();
+        let after = self.after.as_deref();
         let started = self.client.start_export(selection, after).await;
         started.map_err(CliError::reading)
     }

@@ -100,11 +100,13 @@ pub(super) async fn run(
         HookCommand::List => {
             let list = client.hooks_with_activity().await;
             let list = list.map_err(CliError::reading)?;
-            let (hooks, activity) = (list.hooks, list.activity);
+            let hooks = list.hooks;
+            let activity = list.activity;
             let activity = |name: &str| activity.get(name).copied().unwrap_or_default();
             if output.json() {
                 let each = hooks.iter().map(|hook| {
-                    let (mut value, latest) = (to_json(hook), activity(&hook.name));
+                    let mut value = to_json(hook);
+                    let latest = activity(&hook.name);
                     value["last_delivery_at"] = crate::json::time(latest.last_delivery_at);
                     value["last_failure_at"] = crate::json::time(latest.last_failure_at);
                     value
@@ -238,7 +240,8 @@ fn print_failures(failures: &[Delivery], output: &mut Output) {
         let at = show::time(Some(delivery.at));
         if delivery.events.is_empty() {
             let outcome = delivery.counts.last().map(|c| c.outcome.clone());
-            let (outcome, said) = (outcome.unwrap_or_default(), plain(&delivery.said));
+            let outcome = outcome.unwrap_or_default();
+            let said = plain(&delivery.said);
             table.row([at.clone(), String::new(), outcome, String::new(), said]);
         }
         for event in &delivery.events {

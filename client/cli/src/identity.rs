@@ -160,7 +160,8 @@ async fn show_settings(client: &Client, output: &mut Output) -> Result<(), CliEr
 
 async fn conflicts(client: &Client, output: &mut Output) -> Result<(), CliError> {
     let fetch = |token: String| async move { client.conflicts(&token).await };
-    let (mut all, mut pager) = (Vec::new(), Pager::reading());
+    let mut all = Vec::new();
+    let mut pager = Pager::reading();
     while let Some(page) = pager.next(fetch).await? {
         all.extend(page.conflicts);
     }
@@ -191,7 +192,8 @@ async fn conflicts(client: &Client, output: &mut Output) -> Result<(), CliError>
 async fn backfill(client: &Client, apply: bool, output: &mut Output) -> Result<(), CliError> {
     let client = &client.with_deadline(DEADLINE_MAX);
     let fetch = |token: String| async move { client.backfill(apply, &token).await };
-    let (mut total, mut pager) = (v1::BackfillResponse::default(), Pager::writing());
+    let mut total = v1::BackfillResponse::default();
+    let mut pager = Pager::writing();
     while let Some(page) = pager.next(fetch).await? {
         total.customers += page.customers;
         total.identifiers += page.identifiers;
@@ -207,7 +209,8 @@ async fn backfill(client: &Client, apply: bool, output: &mut Output) -> Result<(
     }
     let customers = show::count(total.customers);
     if apply {
-        let (linked, conflicts) = (show::count(total.linked), show::count(total.conflicts));
+        let linked = show::count(total.linked);
+        let conflicts = show::count(total.conflicts);
         output.data(format_args!(
             "customers: {customers}, identifiers linked: {linked}, conflicts: {conflicts}"
         ));

@@ -364,7 +364,8 @@ async fn send(
 
 /// Skips the rows that an earlier run completed, and returns their results.
 fn go_on(resume: &Resume, source: &mut Source, output: &mut Output) -> Result<Summary, CliError> {
-    let (data, state) = (resume.data().display(), resume.path().display());
+    let data = resume.data().display();
+    let state = resume.path().display();
     let rows = resume.state.rows;
     output.talk(format_args!(
         "{data}: resuming after row {}, as recorded in {state}",

@@ -76,7 +76,8 @@ pub(super) async fn run(
             if output.json() {
                 output.value(&to_json(&message));
             } else if let Some(request) = &message.request {
-                let (to, summary) = (&request.to, summary(request));
+                let to = &request.to;
+                let summary = summary(request);
                 let text = format!("To: {to}\nAction: {summary}\n\n{}", request.body);
                 output.data(email::printable(text.trim_end()));
             } else {

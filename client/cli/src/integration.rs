@@ -293,7 +293,8 @@ async fn add(client: &Client, args: AddArgs, output: &mut Output) -> Result<(), 
         output.value(&value);
         return Ok(());
     }
-    let (name, preset) = (integration.name, integration.preset.unwrap_or_default());
+    let name = integration.name;
+    let preset = integration.preset.unwrap_or_default();
     let direction = directions(integration.incoming, integration.outgoing);
     output.talk(format_args!(
         "integration {name} saved ({direction}); `sojourn integration show {name}` lists its signals and operations"

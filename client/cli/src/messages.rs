@@ -78,7 +78,8 @@ async fn list(
         Table::new(&["time", owner, "to", "message", "result"].map(|name| (name, Align::Left)));
     let fetch =
         |page_token| client.messages(v1::ListMessagesRequest { page_token, ..request.clone() });
-    let (mut pager, mut is_cut) = (Pager::reading(), false);
+    let mut pager = Pager::reading();
+    let mut is_cut = false;
     while room > 0
         && let Some(page) = pager.next(fetch).await?
     {

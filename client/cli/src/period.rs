@@ -177,7 +177,8 @@ mod tests {
 
     #[test]
     fn a_period_includes_its_last_day_but_not_its_end_time() {
-        let (first, second) = ("2026-12-01T00:00:00Z", "2026-12-02T00:00:00Z");
+        let first = "2026-12-01T00:00:00Z";
+        let second = "2026-12-02T00:00:00Z";
         for (text, from, to) in [
             ("2026-12-01", Some(first), Some(second)),
             ("2026-12-01..2026-12-01", Some(first), Some(second)),
@@ -185,7 +186,8 @@ mod tests {
             ("..2026-12-01T00:00:00Z", None, Some(first)),
             ("2026-12-01T00:00..", Some(first), None),
         ] {
-            let (from, to) = (from.map(micros), to.map(micros));
+            let from = from.map(micros);
+            let to = to.map(micros);
             assert_eq!(past(text), Ok(TimeRange { from, to }), "{text}");
         }
         for text in ["2026-12-01T10:00", "2026-12-02..2026-12-01", "soon.."] {

@@ -172,7 +172,8 @@ fn describe(provider: &LoginProvider, output: &mut Output) {
 }
 
 fn rule_text(rule: &LoginRule) -> String {
-    let (claim, value) = (&rule.claim, &rule.value);
+    let claim = &rule.claim;
+    let value = &rule.value;
     format!("{claim}={value}:{}:{}", rule.workspace, rule.profile)
 }
 

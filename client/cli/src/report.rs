@@ -270,7 +270,8 @@ impl Report {
 
     /// Sums up the outcomes in the terms of docs/analytics.md.
     fn conversion(&self) -> String {
-        let (mut converted, mut dropped) = (0, 0);
+        let mut converted = 0;
+        let mut dropped = 0;
         for ended in &self.outcomes {
             match (ended.status.as_str(), ended.outcome.as_str()) {
                 (_, CONVERTED) => converted += ended.count,

@@ -119,7 +119,8 @@ pub(super) async fn run(
         }
         SecretCommand::Rekey(RekeyArgs { actor }) => {
             let done = client.rekey_secrets(actor.name()).await?;
-            let (key, count) = (&done.key_id, done.encrypted);
+            let key = &done.key_id;
+            let count = done.encrypted;
             if output.json() {
                 let unreadable = &done.unreadable;
                 output

@@ -92,7 +92,8 @@ pub(super) async fn run(
             print(&status.map_err(CliError::reading)?, output);
         }
         SendingCommand::Pause(args) => {
-            let (scope, reason) = (args.change.scope.get(), args.reason.unwrap_or_default());
+            let scope = args.change.scope.get();
+            let reason = args.reason.unwrap_or_default();
             pause(&client, scope, &reason, args.change.actor.name()).await?;
             print(&client.sending_status(scope, true).await?, output);
         }
@@ -131,7 +132,8 @@ pub(crate) async fn pause(
 }
 
 async fn discard(client: &Client, args: &DiscardArgs, output: &mut Output) -> Result<(), CliError> {
-    let (scope, journey) = (&args.change.scope, args.journey.as_deref());
+    let scope = &args.change.scope;
+    let journey = args.journey.as_deref();
     let mut before = client.sending_status(scope.get(), !args.yes).await?;
     before.waiting.retain(|row| journey.is_none_or(|name| row.journey == name));
     let pause = scope.pause(&before).ok_or_else(|| {

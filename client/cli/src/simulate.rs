@@ -196,7 +196,8 @@ fn read(
     };
     // Linked rows can be grouped only after all of them have been read.
     let mut spool = if people.is_some() { Spool::new(false) } else { sorted() };
-    let (mut all, mut without) = (0, 0);
+    let mut all = 0;
+    let mut without = 0;
     let mut mapping = mapping.clone();
     let consent = args.consent.read(&mut mapping, &args.input)?;
     mapping.survey(&args.input);

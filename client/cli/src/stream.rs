@@ -170,7 +170,8 @@ fn problems(info: &EventStreamInfo) -> [Option<String>; 2] {
     [
         error.map(|error| format!("{} ({})", error.message, time(error.at))),
         info.last_gap.map(|gap| {
-            let (since, until) = (time(gap.since), time(gap.until));
+            let since = time(gap.since);
+            let until = time(gap.until);
             format!("events from {since} to {until} may have expired undelivered")
         }),
     ]
@@ -192,7 +193,8 @@ fn list(streams: &[EventStreamInfo], output: &mut Output) {
         ("problem", Align::Left),
     ]);
     for info in streams {
-        let (stream, [error, gap]) = (settings(info), problems(info));
+        let stream = settings(info);
+        let [error, gap] = problems(info);
         let error = error.filter(|_| info.state() == EventStreamState::Failing);
         table.row([
             stream.name,
@@ -210,7 +212,8 @@ fn describe(info: &EventStreamInfo, output: &mut Output) {
     if output.json() {
         return output.value(&to_json(info));
     }
-    let (stream, [error, gap]) = (settings(info), problems(info));
+    let stream = settings(info);
+    let [error, gap] = problems(info);
     let or_all = |names: &[String]| match names {
         [] => "all".to_owned(),
         names => names.join(", "),
@@ -250,7 +253,8 @@ fn describe(info: &EventStreamInfo, output: &mut Output) {
 }
 
 fn to_json(info: &EventStreamInfo) -> Value {
-    let (stream, time) = (settings(info), |at| json::time(Some(at)));
+    let stream = settings(info);
+    let time = |at| json::time(Some(at));
     json!({
         "name": stream.name,
         "endpoint": stream.endpoint,

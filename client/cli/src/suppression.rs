@@ -160,7 +160,8 @@ pub(super) async fn run(
             Ok(totals.report("argument", output))
         }
         SuppressionCommand::Remove(args) => {
-            let (address, actor) = (&args.address, args.actor.name());
+            let address = &args.address;
+            let actor = args.actor.name();
             let removed = match &args.topic {
                 Some(topic) => client.remove_topic_suppression(address, topic, actor).await?,
                 None => {
@@ -333,7 +334,8 @@ async fn export(client: &Client, output: &mut Output) -> Result<Exit, CliError> 
             ..Default::default()
         })
     };
-    let (mut lines, mut columns) = (Vec::new(), 0);
+    let mut lines = Vec::new();
+    let mut columns = 0;
     let mut pager = Pager::reading();
     while let Some(page) = pager.next(fetch).await? {
         if columns == 0 {

@@ -49,7 +49,8 @@ pub(super) async fn run(
     let mut shown = 0;
     let mut more = false;
     let mut no_match = Vec::new();
-    let (filter, client) = (&filter, &client);
+    let filter = &filter;
+    let client = &client;
     let fetch = |token: String| async move {
         if narrowed {
             client.unmatched_page(filter, &token).await

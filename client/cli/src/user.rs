@@ -167,7 +167,8 @@ pub(super) async fn run(
 fn report_link(response: InviteResponse, output: &mut Output) -> Result<Exit, CliError> {
     let InviteResponse { person, link, emailed, email_error, needs_acceptance } = response;
     let person = person.unwrap_or_default();
-    let (email, until) = (&person.email, show::time(person.link_expires_at));
+    let email = &person.email;
+    let until = show::time(person.link_expires_at);
     if !email_error.is_empty() {
         let text = format!("the email was not sent: {email_error}");
         if link.is_empty() {

@@ -48,7 +48,8 @@ impl Client {
         reason: &str,
         actor: &str,
     ) -> Result<v1::SendingStatus, Error> {
-        let (actor, reason) = (actor.to_owned(), reason.to_owned());
+        let actor = actor.to_owned();
+        let reason = reason.to_owned();
         match scope {
             SendingScope::Workspace => {
                 let request = v1::PauseSendingRequest {
@@ -136,7 +137,8 @@ impl Client {
         journey: Option<&str>,
         actor: &str,
     ) -> Result<v1::SendingStatus, Error> {
-        let (actor, revision) = (actor.to_owned(), pause.revision);
+        let actor = actor.to_owned();
+        let revision = pause.revision;
         if pause.workspace == "*" && journey.is_none() {
             let request = v1::DiscardClusterMessagesRequest { actor, revision };
             return self.call_patiently(rpc::sending::DiscardCluster, request).await;

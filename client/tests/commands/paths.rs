@@ -49,8 +49,10 @@ fn compare(place: &str, expected: &Value, found: &Value) {
             }
         }
         (Value::Number(expected), Value::Number(found)) if expected.is_f64() => {
-            let (expected, found) = (expected.as_f64(), found.as_f64());
-            let (expected, found) = (expected.expect("a number"), found.expect("a number"));
+            let expected = expected.as_f64();
+            let found = found.as_f64();
+            let expected = expected.expect("a number");
+            let found = found.expect("a number");
             let near = (expected - found).abs() <= (expected.abs() * 1e-9).max(2e-6);
             assert!(near, "{place}: expected {expected}, found {found}");
         }
@@ -64,7 +66,8 @@ async fn check(name: &str, log: &str) {
         return;
     };
     let (config, expected) = expected(&folder, name);
-    let (config, log) = (config.display().to_string(), folder.join(log));
+    let config = config.display().to_string();
+    let log = folder.join(log);
     let log = log.display().to_string();
     let (exit, data, talk) = run(&["path", "report", &log, "--config", &config]).await;
     assert_eq!(exit, Exit::Done, "{talk}");

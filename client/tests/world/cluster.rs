@@ -196,7 +196,8 @@ impl cluster_server::Cluster for Node {
         if self.id == 0 {
             return Err(Status::unimplemented("this world has no cluster"));
         }
-        let (world, id) = (self.world.clone(), self.id);
+        let world = self.world.clone();
+        let id = self.id;
         let versions = tokio_stream::wrappers::WatchStream::new(self.world.1.subscribe());
         let topologies = versions.map(move |_| Ok(world.state().topology.wire(id)));
         Ok(Response::new(Box::pin(topologies)))

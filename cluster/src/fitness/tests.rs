@@ -127,7 +127,8 @@ fn only_a_node_that_stays_much_slower_than_its_peers_lags() {
 
 #[test]
 fn quick_checks_between_slow_writes_do_not_hide_a_slow_disk() {
-    let (mut node, mut sampler) = (Assessment::new(1), pace::Sampler::default());
+    let mut node = Assessment::new(1);
+    let mut sampler = pace::Sampler::default();
     for round in 0..40 {
         let mean = Duration::from_millis(if round % 4 == 0 { 2_000 } else { 1 });
         node.measure(sampler.sample(Some(mean), 1 + round / 4), Duration::ZERO);

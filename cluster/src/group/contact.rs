@@ -77,7 +77,8 @@ impl GroupInner {
         if self.log.waits() || matches!(*self.role.borrow(), Role::Closed { .. }) {
             return None;
         }
-        let (vote, is_elected) = (self.log.latest_vote(), self.is_elected());
+        let vote = self.log.latest_vote();
+        let is_elected = self.is_elected();
         // A leader that has lost its majority keeps reporting that it leads until it has given up ownership, so that the
         // followers do not elect a second owner.
         let owns = matches!(*self.role.borrow(), Role::Owner { .. });
@@ -162,7 +163,8 @@ impl GroupInner {
     /// Whether this node won the latest election that it knows of. openraft's metrics still show the winner as a candidate
     /// until its vote has been saved.
     pub(super) fn is_elected(&self) -> bool {
-        let (vote, state) = (self.log.latest_vote(), self.raft.metrics().borrow().state);
+        let vote = self.log.latest_vote();
+        let state = self.raft.metrics().borrow().state;
         vote.committed
             && vote.leader_id.node_id == self.settings.node
             && matches!(state, ServerState::Leader | ServerState::Candidate)
@@ -190,7 +192,8 @@ impl GroupInner {
 
     /// Asks the followers whether they still follow this leader, unless a majority has confirmed it recently.
     pub(super) async fn check_followers(&self) {
-        let (leader, sent) = (self.log.latest_vote().leader_id, Instant::now());
+        let leader = self.log.latest_vote().leader_id;
+        let sent = Instant::now();
         let mut is_any_late = false;
         let follows = |voter, reply| {
             is_any_late |= matches!(reply, RollCallReply::Late);

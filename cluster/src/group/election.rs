@@ -100,7 +100,8 @@ impl GroupInner {
     /// Counts one more tick without hearing from a leader. The count restarts while a vote is being saved, so that a slow
     /// disk does not make an election time out.
     fn tick(&self) -> Silence {
-        let (vote, is_saving) = (self.log.latest_vote(), self.log.is_saving_vote());
+        let vote = self.log.latest_vote();
+        let is_saving = self.log.is_saving_vote();
         let silence = &mut self.contact.lock().silence;
         if is_saving || silence.vote != vote {
             *silence = Silence { vote, ..Silence::default() };
@@ -162,7 +163,8 @@ impl GroupInner {
 pub(super) async fn run(group: &GroupInner) {
     let rank = group.settings.rank.min(LAST_RANK as usize) as u32;
     let mut listens = LISTEN_FOR + 2 * rank;
-    let (mut waited, mut lost) = (0_u32, 0);
+    let mut waited = 0_u32;
+    let mut lost = 0;
     loop {
         let next = Instant::now() + Duration::from_millis(HEARTBEAT_MS);
         tokio::time::sleep_until(together(next)).await;

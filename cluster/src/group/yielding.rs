@@ -47,7 +47,8 @@ impl Group {
     /// Keeps this replica out of elections while the node is cut off or its disk has stalled, provided that another voter
     /// could lead.
     pub(crate) fn follow_fitness(&self) {
-        let (inner, voters) = (&*self.inner, self.members().voters);
+        let inner = &*self.inner;
+        let voters = self.members().voters;
         let (abstains, fitness) = {
             let assessment = inner.settings.assessment.lock();
             (assessment.yields(inner.id, &voters), assessment.fitness())

@@ -99,7 +99,8 @@ impl GroupLock {
     }
 
     async fn mark(&self) -> Result<(), ForgetError> {
-        let (shared, group) = (&*self.shared, self.id);
+        let shared = &*self.shared;
+        let group = self.id;
         shared.writer.drop_mark(group);
         let mark = Op::Put { group, key: MetaKey::Forgetting, value: vec![format::FORMAT] };
         let marked = shared.writer.write_and_wait([mark]).await;
@@ -110,7 +111,8 @@ impl GroupLock {
     /// holds the marker, so it is deleted last.
     async fn forget(&self) -> Result<(), ForgetError> {
         self.mark().await?;
-        let (shared, group) = (&*self.shared, self.id);
+        let shared = &*self.shared;
+        let group = self.id;
         let failed = |failure: Failure| ForgetError::Failed(failure);
         let store = shared.env.checkpoints.clone();
         let deleted = shared.env.executor.blocking(move || {

@@ -105,7 +105,8 @@ impl Host {
         let machine_error = |why: String| OpenError::Machine { group: id, why };
         let asked = Arc::new(AtomicBool::new(false));
         let ask = {
-            let (asked, requests) = (asked.clone(), shared.requests.clone());
+            let asked = asked.clone();
+            let requests = shared.requests.clone();
             Box::new(move || {
                 if !asked.swap(true, Ordering::AcqRel) {
                     // Sending fails only if the host has been dropped, in which case no checkpoint is needed.
@@ -125,7 +126,8 @@ impl Host {
         let store = shared.env.checkpoints.clone();
         let replica =
             Arc::new(Replica::new(id, machine, store, executor.clone(), bounds, ask, give_up));
-        let (writer, cache_bytes) = (shared.writer.clone(), cfg.log_cache_bytes);
+        let writer = shared.writer.clone();
+        let cache_bytes = cfg.log_cache_bytes;
         let loaded = {
             let replica = replica.clone();
             executor.blocking(move || {

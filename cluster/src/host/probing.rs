@@ -50,7 +50,8 @@ pub(super) async fn run(shared: Weak<HostShared>) {
 
 fn round(shared: &HostShared, write: Option<Duration>, late: Duration) {
     let groups: Vec<Group> = shared.groups.lock().values().cloned().collect();
-    let (mut nodes, mut cannot_lead) = (BTreeSet::new(), Vec::new());
+    let mut nodes = BTreeSet::new();
+    let mut cannot_lead = Vec::new();
     for group in &groups {
         let members = group.members();
         nodes.extend(members.voters.into_iter().chain(members.learners));

@@ -74,7 +74,9 @@ mod tests {
 
     #[test]
     fn a_load_is_followed_by_one_checkpoint_and_one_rest_though_signals_trickle() {
-        let (mut activity, mut written, mut done) = (Activity::default(), 0, Vec::new());
+        let mut activity = Activity::default();
+        let mut written = 0;
+        let mut done = Vec::new();
         for look in 0..500 {
             written += if (90..=100).contains(&look) { 1 << 20 } else { 900 };
             done.extend(activity.look(written, look >= 140).map(|due| (look, due)));

@@ -24,12 +24,14 @@ impl Host {
     ) -> Result<Option<Position>, String> {
         let shared = &self.shared;
         let bounds = CheckpointLimits { log_bytes: u64::MAX, waiting_bytes: u64::MAX };
-        let (store, executor) = (shared.env.checkpoints.clone(), shared.env.executor.clone());
+        let store = shared.env.checkpoints.clone();
+        let executor = shared.env.executor.clone();
         let replica =
             Replica::new(id, machine, store, executor, bounds, Box::new(|| {}), Box::new(|_| {}));
         let log = GroupLog::open(id, shared.writer.clone(), 0).map_err(|e| e.to_string())?;
         replica.load(&log).map_err(|e| e.to_string())?;
-        let (loaded, last) = (replica.applied_log_id(), log.last());
+        let loaded = replica.applied_log_id();
+        let last = log.last();
         let after = |id: Option<LogId>| id.map_or(0, |id| id.index + 1);
         log.each_for_machine(after(loaded)..after(last), |entry| {
             replica.guard(|machine| Ok(machine.apply(entry.at, entry.kind, &entry.body))).map(drop)
@@ -54,7 +56,8 @@ impl Host {
         machine: &dyn Machine,
         after: Position,
     ) -> Result<(), String> {
-        let (env, node) = (&self.shared.env, self.shared.cfg.node);
+        let env = &self.shared.env;
+        let node = self.shared.cfg.node;
         // Act as if the next entry had changed the membership.
         let at = Position { term: after.term + 1, node, index: after.index + 1 };
         let id = LogId::from(at);

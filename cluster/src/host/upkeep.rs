@@ -111,8 +111,9 @@ pub(super) fn start_purging(shared: &Arc<HostShared>) -> Result<Option<JoinHandl
     if matches!(shared.env.executor, Executor::Tasks { .. }) {
         return Ok(None);
     }
-    let (weak, signal, every) =
-        (Arc::downgrade(shared), shared.purge.clone(), shared.cfg.purge_every);
+    let weak = Arc::downgrade(shared);
+    let signal = shared.purge.clone();
+    let every = shared.cfg.purge_every;
     let run = move || {
         loop {
             let mut ended = signal.ended.lock();

@@ -93,7 +93,8 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn only_one_notice_waits_and_only_after_a_fresh_confirmation() {
-        let (notice, mut notices) = (empty(1, 5, 5), confirmed());
+        let notice = empty(1, 5, 5);
+        let mut notices = confirmed();
         assert!(notices.may_defer(&notice));
         assert!(
             !notices.may_defer(&notice),
@@ -111,7 +112,8 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn a_notice_is_sent_unless_an_append_replaces_it() {
         for replaced in [false, true] {
-            let (mut notices, (send, sent)) = (CommitNotices::default(), oneshot::channel());
+            let mut notices = CommitNotices::default();
+            let (send, sent) = oneshot::channel();
             notices.defer(async { send.send(()).expect("it is waited for") });
             if replaced {
                 notices.may_defer(&empty(1, 5, 5));

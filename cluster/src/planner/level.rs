@@ -76,7 +76,8 @@ fn path(places: &Places<'_, '_>, start: NodeId, limit: Cost) -> Option<Vec<Step>
     let mut reached: BTreeMap<NodeId, Step> = BTreeMap::new();
     let mut frontier = BTreeSet::from([start]);
     while !frontier.is_empty() {
-        let (mut last_steps, mut onward) = (Vec::new(), Vec::new());
+        let mut last_steps = Vec::new();
+        let mut onward = Vec::new();
         for (number, shard) in places.shards.iter().enumerate().filter(|(_, s)| !s.is_fixed) {
             for &from in shard.nodes.iter().filter(|node| frontier.contains(node)) {
                 let step = |to| Step {

@@ -31,14 +31,16 @@ pub(super) fn moves(
 ) -> Vec<Move> {
     let mut by_need: BTreeMap<Need, Vec<Move>> = BTreeMap::new();
     for (voters, number) in after.iter().zip(0..) {
-        let (shard, old) = (ShardId(number), before.voters(ShardId(number)));
+        let shard = ShardId(number);
+        let old = before.voters(ShardId(number));
         if old == voters {
             continue;
         }
         let missing = |of: &[NodeId], from: &[NodeId]| -> Vec<NodeId> {
             of.iter().filter(|node| !from.contains(node)).copied().collect()
         };
-        let (add, remove) = (missing(voters, old), missing(old, voters));
+        let add = missing(voters, old);
+        let remove = missing(old, voters);
         let live = old.iter().filter(|voter| !dead.contains(voter)).count();
         let need = if !add.is_empty() && live < replicas {
             Need::Lacks(live)
@@ -52,7 +54,8 @@ pub(super) fn moves(
         let voters = voters.clone();
         by_need.entry(need).or_default().push(Move { shard, add, remove, voters });
     }
-    let (mut held, mut owned) = (BTreeMap::new(), BTreeMap::new());
+    let mut held = BTreeMap::new();
+    let mut owned = BTreeMap::new();
     for shard in (0..before.shards()).map(ShardId) {
         for voter in before.voters(shard) {
             *held.entry(*voter).or_insert(0_i64) += 1;

@@ -95,7 +95,9 @@ impl Replica {
         cover: Cover,
         last: Option<Manifest>,
     ) -> Result<Manifest, CheckpointError> {
-        let (store, group, pins) = (self.store.clone(), self.group, self.pins.clone());
+        let store = self.store.clone();
+        let group = self.group;
+        let pins = self.pins.clone();
         let executor = self.executor.clone();
         self.on_store("the checkpoint", move || {
             let write = || write_cut(&*store, &pins, group, cover, last, cut);
@@ -137,7 +139,9 @@ impl Replica {
         let Some(manifest) = self.state.lock().manifest.clone() else {
             return;
         };
-        let (store, group, pins) = (self.store.clone(), self.group, self.pins.clone());
+        let store = self.store.clone();
+        let group = self.group;
+        let pins = self.pins.clone();
         let deleted = self
             .executor
             .blocking(move || checkpoint::delete_old(&*store, &pins, group, &manifest));

@@ -35,10 +35,12 @@ impl StateMachine {
     ) -> Result<Manifest, CheckpointError> {
         let replica = &*self.replica;
         loop {
-            let (of, snapshot, manifest) =
-                (self.replica.clone(), snapshot.clone(), manifest.clone());
+            let of = self.replica.clone();
+            let snapshot = snapshot.clone();
+            let manifest = manifest.clone();
             let installing = replica.on_store("installing a snapshot", move || {
-                let (store, pins) = (&*of.store, &of.pins);
+                let store = &*of.store;
+                let pins = &of.pins;
                 if snapshot.own {
                     // Restore first, so that a manifest is written only for a snapshot that the machine accepts.
                     of.restore(&manifest).map_err(CheckpointError::from)?;

@@ -191,7 +191,8 @@ impl LogStore for SimLog {
             damaged: true,
         };
         let data = state.now.groups.get(&group).ok_or_else(|| missing(from))?;
-        let (mut found, mut bytes) = (Vec::new(), 0);
+        let mut found = Vec::new();
+        let mut bytes = 0;
         for index in from..to {
             let entry = data.entries.get(&index).ok_or_else(|| missing(index))?;
             bytes += entry.len();

@@ -217,11 +217,13 @@ async fn send_chunks(
     pace: &SendOptions,
 ) -> Result<(), Ended> {
     let broken = |why: String| Ended::Broken(format!("the checkpoint cannot be read: {why}"));
-    let (mut number, mut crc) = (0_u32, 0_u32);
+    let mut number = 0_u32;
+    let mut crc = 0_u32;
     for generation in &manifest.generations {
         let mut from = 0_u32;
         while from < generation.chunks {
-            let (store, generation) = (handle.store.clone(), generation.number);
+            let store = handle.store.clone();
+            let generation = generation.number;
             let read = pace.executor.blocking(move || {
                 let mut chunks: Vec<Vec<u8>> = Vec::new();
                 let mut bytes = 0;

@@ -84,7 +84,8 @@ impl Watcher {
 
     /// Returns a route if the peer can be reached only indirectly, and the sender that keeps its tunnels open.
     async fn find_route(&mut self) -> Option<(Route, watch::Sender<bool>)> {
-        let (address, dialer) = (self.address(self.to)?, self.shared.dialer.clone());
+        let address = self.address(self.to)?;
+        let dialer = self.shared.dialer.clone();
         for (node, via) in self.candidates() {
             let (open, closed) = watch::channel(false);
             let opening = TunnelPart {
@@ -107,7 +108,8 @@ impl Watcher {
 
     /// Uses a route until the direct link is back, the route fails or the peer moves.
     async fn follow(&mut self, route: &Route) {
-        let (address, dialer) = (&route.opening.address, self.shared.dialer.clone());
+        let address = &route.opening.address;
+        let dialer = self.shared.dialer.clone();
         tracing::warn!(
             node = self.to,
             via = route.via,

@@ -94,7 +94,8 @@ impl Dialer {
 
     /// Returns a channel's connector. Each time it connects, it uses the current keys and route.
     fn opening(&self, address: &str) -> impl Fn(Uri) -> Opening + Clone + Send + use<> {
-        let (dialer, address) = (self.clone(), address.to_owned());
+        let dialer = self.clone();
+        let address = address.to_owned();
         move |uri: Uri| {
             let route = dialer.routes.lock().get(&address).cloned();
             dialer.clone().open(uri, route)
@@ -129,7 +130,8 @@ impl Dialer {
         uri: &Uri,
         route: Option<Route>,
     ) -> io::Result<TokioIo<ProbedConnection>> {
-        let (host, port) = (uri.host().unwrap_or_default(), uri.port_u16().unwrap_or(0));
+        let host = uri.host().unwrap_or_default();
+        let port = uri.port_u16().unwrap_or(0);
         let wire = if let Some(route) = route {
             let direct = Dialer { routes: Arc::default(), ..self.clone() };
             Wire::Layered(Box::new(tunnel::open(direct, route).await?))

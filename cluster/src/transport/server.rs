@@ -237,7 +237,8 @@ impl Peers for Server {
         &self,
         request: Request<Streaming<TunnelPart>>,
     ) -> Result<Response<Self::TunnelStream>, Status> {
-        let (cfg, mut stream) = (&self.shared.cfg, request.into_inner());
+        let cfg = &self.shared.cfg;
+        let mut stream = request.into_inner();
         let TunnelPart { hello, address, .. } = self.first(&mut stream).await?;
         Greeting::check(hello.as_ref(), cfg, None).map_err(|error| self.refuse_greeting(error))?;
         let is_member = self.shared.book.borrow().values().any(|known| *known == address);

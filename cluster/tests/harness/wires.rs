@@ -91,7 +91,8 @@ async fn accept(listener: TcpListener, wire: Arc<Wire>, rate: Arc<AtomicU64>) {
         let to = *wire.to.lock();
         let rate = rate.clone();
         let mut broken = wire.broken.subscribe();
-        let (there, back) = (wire.there.subscribe(), wire.back.subscribe());
+        let there = wire.there.subscribe();
+        let back = wire.back.subscribe();
         tokio::spawn(async move {
             let Some(to) = to else { return };
             let Ok(far) = TcpStream::connect(to).await else {
@@ -99,7 +100,8 @@ async fn accept(listener: TcpListener, wire: Arc<Wire>, rate: Arc<AtomicU64>) {
             };
             near.set_nodelay(true).expect("a socket");
             far.set_nodelay(true).expect("a socket");
-            let ((near_in, near_out), (far_in, far_out)) = (near.into_split(), far.into_split());
+            let (near_in, near_out) = near.into_split();
+            let (far_in, far_out) = far.into_split();
             tokio::select! {
                 _ = broken.changed() => {}
                 () = pump(near_in, far_out, there, &rate) => {}

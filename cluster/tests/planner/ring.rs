@@ -63,11 +63,13 @@ fn an_upgrade_moves_no_shard() {
 
 #[test]
 fn balance_and_movement_are_no_worse_than_in_0_3_0() {
-    let (mut owners, mut released_owners) = ([0; 2], [0; 2]);
+    let mut owners = [0; 2];
+    let mut released_owners = [0; 2];
     for (n, (before, nodes, released)) in released_changes().iter().enumerate() {
         let plan = planned(before, nodes);
         check(before, nodes, &plan, nodes.iter().all(|node| node.zone == "a")).unwrap();
-        let (now, then) = (costs(before, nodes, &plan.target), costs(before, nodes, released));
+        let now = costs(before, nodes, &plan.target);
+        let then = costs(before, nodes, released);
         for measure in 0..2 {
             assert!(
                 now[0][measure] <= then[0][measure],
@@ -95,10 +97,12 @@ fn a_shard_goes_to_the_first_node_of_each_zone_in_ring_order() {
     for count in 3..=64 {
         let mut all: Vec<_> =
             (1..=count).map(|id| node(id, &format!("z{}", id % 3), Standing::Active)).collect();
-        let (ring, before) = (ring(&all), Layout::alone(1, 99).unwrap());
+        let ring = ring(&all);
+        let before = Layout::alone(1, 99).unwrap();
         all.push(node(99, "z0", Standing::Draining));
         let shard = sojourn_cluster::ShardId(0);
-        let (mut expected, mut zones) = (ring.order(shard), std::collections::BTreeSet::new());
+        let mut expected = ring.order(shard);
+        let mut zones = std::collections::BTreeSet::new();
         expected.retain(|id| zones.insert(id % 3));
 
         assert_eq!(planned(&before, &all).target.voters(shard), expected);

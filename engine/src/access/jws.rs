@@ -121,9 +121,11 @@ impl<'a> Jwt<'a> {
     fn verify(&self, key: &Value) -> Option<()> {
         let part = |name: &str| decode(key[name].as_str()?);
         let rsa = |parameters: &signature::RsaParameters| {
-            let (n, e) = (part("n")?, part("e")?);
+            let n = part("n")?;
+            let e = part("e")?;
             // Some libraries publish the modulus with a sign byte.
-            let (n, e) = (n.strip_prefix(&[0]).unwrap_or(&n), e.as_slice());
+            let n = n.strip_prefix(&[0]).unwrap_or(&n);
+            let e = e.as_slice();
             let key = signature::RsaPublicKeyComponents { n, e };
             key.verify(parameters, self.signed, &self.signature).ok()
         };

@@ -9,7 +9,8 @@ const DASHES: &str = "-----";
 /// often are in environment variables, and its last line may be damaged.
 pub fn read(text: &str) -> (Vec<Pem>, Vec<&str>) {
     let mut sections = text.split(BEGIN);
-    let (mut blocks, mut rest) = (Vec::new(), Vec::from_iter(sections.next()));
+    let mut blocks = Vec::new();
+    let mut rest = Vec::from_iter(sections.next());
     for (label, section) in sections.filter_map(|section| section.split_once(DASHES)) {
         let mut parts = section.splitn(3, DASHES);
         let body = parts.next().unwrap_or_default();

@@ -111,7 +111,8 @@ impl Permissions {
     ]);
 
     pub const fn of(permissions: &[Permission]) -> Permissions {
-        let (mut bits, mut i) = (0, 0);
+        let mut bits = 0;
+        let mut i = 0;
         while i < permissions.len() {
             bits |= 1 << permissions[i] as u32;
             i += 1;

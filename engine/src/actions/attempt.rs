@@ -94,7 +94,8 @@ impl Attempt {
 
     /// The current state of the attempt's customer and execution.
     pub fn snapshot(&self) -> Option<CustomerSnapshot> {
-        let (who, key) = (&self.customer, &self.key);
+        let who = &self.customer;
+        let key = &self.key;
         let state = self.shard.as_ref()?.state.lock();
         let customer = state.customer(who.hash, &who.workspace, &who.key).ok()??;
         let execution = customer.execution(&key.journey, key.instance.as_deref(), key.run)?;
@@ -109,7 +110,8 @@ impl Attempt {
     /// was. Any erasure from then on applies to this customer, even if it was requested before the attempt began. Also 0 if the
     /// execution is gone.
     pub(super) fn known_since(&self) -> Time {
-        let (who, id) = (&self.customer, self.execution());
+        let who = &self.customer;
+        let id = self.execution();
         let previous = || {
             let state = self.shard.as_ref()?.state.lock();
             let record = state.customer(who.hash, &who.workspace, &who.key).ok()??;
@@ -131,7 +133,8 @@ impl Attempt {
         &self,
         read: impl FnOnce(&compiled::Action, &Customer) -> T,
     ) -> Option<T> {
-        let (known, view) = (self.snapshot()?, self.shard.as_ref()?.view());
+        let known = self.snapshot()?;
+        let view = self.shard.as_ref()?.view();
         let owed = known.execution.owed.iter().find(|owed| owed.number == self.number)?;
         let version = known.execution.version_of(&owed.action);
         let workspace = view.workspace(&self.customer.workspace)?;

@@ -190,7 +190,8 @@ mod tests {
         assert_eq!(begun.len(), RUNNING);
         // A parked customer keeps their position when they are examined again.
         assert_eq!(due(&mut queues, many - 1), None);
-        let (mut order, mut late) = (Vec::new(), false);
+        let mut order = Vec::new();
+        let mut late = false;
         while let Some(hash) = begun.pop_front() {
             order.push(hash);
             begun.extend(queues.ended(&queue()).map(|a| a.customer.hash));

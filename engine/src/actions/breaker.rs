@@ -318,7 +318,9 @@ mod tests {
     /// How many attempts the bucket allows within `span` under constant demand.
     fn passed(rate: f64, span: Duration) -> usize {
         let start = Instant::now();
-        let (mut bucket, mut now, mut count) = (Bucket::default(), start, 0);
+        let mut bucket = Bucket::default();
+        let mut now = start;
+        let mut count = 0;
         loop {
             match bucket.may(rate, now) {
                 BreakerDecision::Now => {

@@ -219,7 +219,8 @@ fn counted<'a>(policy: &'a ContactPolicy, channel: &str, now: Time) -> Vec<(&'a 
 
 /// A message's position among the customer's pending messages.
 fn position(shard: &ShardContext, attempt: &Attempt) -> Option<Position> {
-    let (who, key) = (&attempt.customer, &attempt.key);
+    let who = &attempt.customer;
+    let key = &attempt.key;
     let found = shard.state.lock().customer(who.hash, &who.workspace, &who.key);
     let record = found.ok()??;
     let own = record.execution(&key.journey, key.instance.as_deref(), key.run)?;
@@ -240,7 +241,8 @@ pub(super) async fn sent_so_far(
     shard: &Arc<ShardContext>,
     who: &CustomerKey,
 ) -> Result<Vec<stored::SentMessage>, String> {
-    let (context, who) = (shard.clone(), who.clone());
+    let context = shard.clone();
+    let who = who.clone();
     let read = move || sent_since(&context, &who, Time(i64::MIN)).map_err(|e| e.to_string());
     let sent = shard.env.executor.blocking(read).await.flatten()?;
     let mut sent: Vec<(Time, String)> = sent.into_values().map(|(name, at)| (at, name)).collect();

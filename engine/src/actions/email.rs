@@ -205,7 +205,8 @@ async fn deliver(
 
 /// Converts a composed message for the in-memory inbox.
 fn collected(attempt: &Attempt, message: &Composed) -> InboxMessage {
-    let (customer, key) = (&attempt.customer, &attempt.key);
+    let customer = &attempt.customer;
+    let key = &attempt.key;
     InboxMessage {
         customer: Some(identifier_to(&customer.key)),
         journey: key.journey.clone(),

@@ -122,7 +122,8 @@ impl EndpointLimiter {
     pub fn enqueue(self: &Arc<Self>, priority: Priority) -> Ticket {
         let mut inner = self.inner.lock();
         inner.counter += 1;
-        let (number, woken) = (inner.counter, Arc::<Notify>::default());
+        let number = inner.counter;
+        let woken = Arc::<Notify>::default();
         inner.queue.lane(priority).push_back((number, woken.clone()));
         Ticket { limiter: self.clone(), priority, number, woken }
     }

@@ -49,7 +49,8 @@ fn hashed_addresses(
     customer: &CustomerKey,
     signal: &Signal,
 ) -> BTreeSet<String> {
-    let (catalog, workspace) = (context.endpoints.catalog_state(), &*customer.workspace);
+    let catalog = context.endpoints.catalog_state();
+    let workspace = &*customer.workspace;
     let given = late::addresses(signal).into_iter();
     let given = given.filter_map(|address| catalog.listed_form(workspace, &address).ok());
     let mut hashed: BTreeSet<String> = given.map(|a| hashed_address(workspace, &a)).collect();

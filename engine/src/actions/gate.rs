@@ -164,7 +164,8 @@ fn inquiry<'a>(
     audience: Audience,
 ) -> Result<Inquiry<'a>, AttemptResult> {
     let inquiry = attempt.shard.as_ref().and_then(|shard| {
-        let (view, workspace) = (shard.view(), &*attempt.customer.workspace);
+        let view = shard.view();
+        let workspace = &*attempt.customer.workspace;
         attempt.with_definition(|defined, _| {
             inquiry_of(context, (&view, workspace), customer, (defined, &attempt.action), audience)
         })
@@ -240,7 +241,8 @@ async fn check_resend(attempt: &Attempt, customer: &Customer) -> Result<(), Atte
     else {
         return Ok(());
     };
-    let (view, workspace) = (shard.view(), &*attempt.customer.workspace);
+    let view = shard.view();
+    let workspace = &*attempt.customer.workspace;
     let Some(broadcast) = view.workspace_or_empty(workspace).broadcasts.get(name) else {
         return Ok(());
     };
@@ -267,7 +269,8 @@ pub async fn confirm(context: &ActionContext, attempt: &Attempt) -> Result<(), A
         return Ok(());
     }
     let inquiry = inquiry(context, attempt, &customer, audience)?;
-    let (authority, with_topics) = (&context.authority, !inquiry.topics.is_empty());
+    let authority = &context.authority;
+    let with_topics = !inquiry.topics.is_empty();
     let listing = authority.listing(workspace, inquiry.subscriber(), with_topics);
     let (listing, ()) =
         futures::future::try_join(listing, authority.confirm_ownership(shard.shard))
@@ -311,7 +314,8 @@ fn screen_known(
     known: &CustomerSnapshot,
 ) -> Option<Screened> {
     let shard = attempt.shard.as_ref()?;
-    let (view, workspace) = (shard.view(), &*attempt.customer.workspace);
+    let view = shard.view();
+    let workspace = &*attempt.customer.workspace;
     let is_swept = |definitions| {
         let sweeps = &shard.state.lock().audiences;
         sweeps.is_swept(workspace, definitions)

@@ -33,7 +33,8 @@ impl Priority {
         number: u64,
     ) -> Priority {
         let class = |owed: &Owed| {
-            let (journey, version) = (&execution.journey, execution.version_of(&owed.action));
+            let journey = &execution.journey;
+            let version = execution.version_of(&owed.action);
             let compiled = Catalog::version(view.workspace(workspace)?, journey, version)?;
             let action = action_at(&compiled, &owed.action.place)?;
             Some(MessageClass::of(journey, action, customer))

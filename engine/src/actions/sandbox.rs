@@ -95,7 +95,8 @@ fn to_endpoint(
     attempt: &Attempt,
     body: Vec<u8>,
 ) -> Result<CapturedRequest, AttemptResult> {
-    let (view, name) = (context.endpoints.view(), &attempt.action.to);
+    let view = context.endpoints.view();
+    let name = &attempt.action.to;
     let space = view.workspace(&attempt.customer.workspace);
     let Some(space) = space.filter(|space| space.endpoints.contains_key(name)) else {
         return Err(super::webhook::no_endpoint(attempt));

@@ -191,9 +191,11 @@ pub async fn run(
     if !bugs::has(bugs::Bug::ForgottenTimers) {
         scheduler.scan();
     }
-    let (mut batch, mut answers) = (Vec::new(), Vec::new());
+    let mut batch = Vec::new();
+    let mut answers = Vec::new();
     let turn_ended = scheduler.turns.ended();
-    let (mut outlet, board) = (scheduler.context.outlet.changes(), scheduler.board.clone());
+    let mut outlet = scheduler.context.outlet.changes();
+    let board = scheduler.board.clone();
     // Declared outside the loop, because recreating this future would lose the shard's place in the semaphore's queue.
     let mut turn = std::pin::pin!(Fuse::terminated());
     loop {

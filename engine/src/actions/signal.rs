@@ -105,7 +105,9 @@ async fn named_at(attempt: &Attempt) -> Result<Option<Time>, String> {
     let (Some(true), Some(shard)) = (reads_signal, attempt.shard.clone()) else {
         return Ok(None);
     };
-    let (hash, key, number) = (attempt.customer.hash, attempt.key.clone(), attempt.number);
+    let hash = attempt.customer.hash;
+    let key = attempt.key.clone();
+    let number = attempt.number;
     let executor = shard.env.executor.clone();
     let search = executor.blocking(move || {
         let mut found = None;
@@ -175,7 +177,8 @@ async fn deliver(
     signal: v1::Signal,
 ) -> bool {
     let backoff = Backoff::new(NOTIFY_ATTEMPTS, 200, 5_000);
-    let (start, mut rejections) = (Instant::now(), 0);
+    let start = Instant::now();
+    let mut rejections = 0;
     for n in 1..u32::MAX {
         let Ok((customer, input)) = Input::signal(&workspace, signal.clone()) else {
             break;

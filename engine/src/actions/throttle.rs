@@ -112,8 +112,10 @@ mod tests {
     /// Sends up to 1,000 messages a second to a relay that accepts `quota(second)` in any second. Returns the numbers of
     /// attempts and of accepted messages.
     fn send(seconds: u64, quota: impl Fn(u64) -> usize) -> (usize, usize) {
-        let (start, mut throttle) = (Instant::now(), Throttle::default());
-        let (mut attempts, mut accepted) = (0, Vec::new());
+        let start = Instant::now();
+        let mut throttle = Throttle::default();
+        let mut attempts = 0;
+        let mut accepted = Vec::new();
         for millis in 0..seconds * 1_000 {
             let now = start + Duration::from_millis(millis);
             if throttle.wait(now).is_some() {

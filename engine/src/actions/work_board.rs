@@ -413,7 +413,8 @@ mod tests {
 
     #[test]
     fn the_next_owner_adopts_a_recorded_lease() {
-        let (old, new) = (WorkBoard::default(), WorkBoard::default());
+        let old = WorkBoard::default();
+        let new = WorkBoard::default();
         sync(&old, 1, Some(1));
         take(&old, 1, 10);
         let (call, due) = old.record_leases().remove(0);

@@ -77,7 +77,8 @@ impl Actor for ExecutionActor {
         let answer = match catch_unwind(AssertUnwindSafe(|| message.answer(state.as_ref()))) {
             Ok(answer) => answer,
             Err(panic) => {
-                let (state, error) = (state.take(), panic_text(panic.as_ref()));
+                let state = state.take();
+                let error = panic_text(panic.as_ref());
                 return Err(Box::new(Crash { message, state, error }));
             }
         };
@@ -92,9 +93,11 @@ impl Actor for ExecutionActor {
 
 impl Decide {
     fn decide(&self, state: Option<&Arc<Execution>>) -> Result<Decided, Refusal> {
-        let (compiled, customer) = (&*self.compiled, &*self.customer);
+        let compiled = &*self.compiled;
+        let customer = &*self.customer;
         let input = self.input.for_turn().filter(|_| !self.touched);
-        let (start, target) = (self.start.clone(), self.target.as_deref());
+        let start = self.start.clone();
+        let target = self.target.as_deref();
         turn::decide(compiled, state, customer, input, start, target, self.moment)
     }
 

@@ -49,7 +49,8 @@ impl ShardArgs {
         crash: Crash,
     ) -> Result<(), ActorProcessingErr> {
         let Crash { mut message, state, error } = crash;
-        let (shard, journey) = (self.context.shard, &message.compiled.name);
+        let shard = self.context.shard;
+        let journey = &message.compiled.name;
         tracing::error!(shard, journey, error, "an execution's actor panicked");
         self.failures.execution.record();
         let status = state.as_ref().map(|execution| execution.status);

@@ -70,7 +70,8 @@ pub(super) fn rows(
                 .compare(Some(&state.login_policy()), Some(&new))
                 .detail(detail);
         }
-        let (old, new) = (&state.logins.providers, &logins.providers);
+        let old = &state.logins.providers;
+        let new = &logins.providers;
         let names: BTreeSet<&str> = old.iter().chain(new).map(|p| p.name.as_str()).collect();
         for name in names {
             let [old, new] = [old, new].map(|all| all.iter().find(|p| p.name == name));
@@ -165,7 +166,8 @@ impl Rows {
             (Some(old), Some(new)) if old == new => return,
             (Some(_), Some(_)) => "updated",
         };
-        let (kind, id) = (kind(credential), &credential.id);
+        let kind = kind(credential);
+        let id = &credential.id;
         let row = match &holder.account {
             Some(account) => self.add(&account.workspace, kind, id),
             None => self.about(holder, None),

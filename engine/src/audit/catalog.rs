@@ -142,7 +142,8 @@ fn describe(row: &mut Row, state: &CatalogState, change: &Change) {
         Change::Hook(hook) => {
             let decode = |h: &stored::CatalogHook| decoded::<v1::Hook>(&h.hook);
             let old = state.hooks.get(&hook.workspace, &hook.name);
-            let (old, new) = (old.map(|old| decode(old)), hook.save.as_ref().map(decode));
+            let old = old.map(|old| decode(old));
+            let new = hook.save.as_ref().map(decode);
             row.object(&hook.workspace, "hook", &hook.name).compare(old.as_ref(), new.as_ref())
         }
         Change::HookData(all) => match all.changes.first() {
@@ -324,7 +325,8 @@ fn suppressions<'a>(
         let identifier = Identifier { name: name.to_owned(), value: first.clone() };
         row.0.customer = pseudonym_text(state.hooks.key(), &change.workspace, &identifier);
     }
-    let (added, removed) = (change.add.len(), change.remove.len());
+    let added = change.add.len();
+    let removed = change.remove.len();
     row.object(&change.workspace, "suppression list", "")
         .detail(format!("{added} added, {removed} removed"))
 }

@@ -28,7 +28,8 @@ pub fn read(
         Some(from) => before = before.min(from),
         None => {}
     }
-    let (mut response, mut examined) = (ReadChainResponse::default(), 0);
+    let mut response = ReadChainResponse::default();
+    let mut examined = 0;
     history.audit_while(shard, (after, before), request.oldest_first, |record| {
         if response.rows.len() >= request.limit as usize || examined == SCAN_ROWS {
             response.more = true;

@@ -15,7 +15,8 @@ pub(crate) fn row(
     decision: &Decision,
     history: &Store,
 ) -> Option<Box<AuditRow>> {
-    let (key, workspace) = (operation.key.as_deref(), &decision.workspace);
+    let key = operation.key.as_deref();
+    let workspace = &decision.workspace;
     let other = |merge: Option<&MergeId>| {
         let identifier = merge.and_then(|merge| merge.key.clone());
         identifier.map(|found| pseudonym_text(key, workspace, &identifier_from(found)))

@@ -129,7 +129,8 @@ impl Pages {
     /// The history or state cannot be read. Do not call this again after an error.
     pub fn next_page(&mut self) -> Result<v1::ReadBackupResponse, String> {
         let is_history = self.history.is_some();
-        let (mut page, mut ended) = (Vec::new(), false);
+        let mut page = Vec::new();
+        let mut ended = false;
         while page.len() < PAGE_BYTES && !ended {
             let part = match &mut self.history {
                 Some(history) => history.next_piece()?.map(|piece| Part::History(piece.into())),

@@ -75,7 +75,8 @@ impl<'a> Restore<'a> {
             counted: None,
             outcome: None,
         };
-        let (index, bytes) = (position.index + 1, decision.encode());
+        let index = position.index + 1;
+        let bytes = decision.encode();
         apply(&mut state, index, self.steps, &decision, &bytes).map_err(|e| e.to_string())
     }
 }

@@ -96,7 +96,8 @@ async fn change(
 pub async fn make_lists(cluster: &dyn Cluster) -> bool {
     let batches = cluster.catalog().batches.clone();
     let waiting: Vec<CatalogBatch> = batches.in_state(BatchState::Listing).cloned().collect();
-    let (mut succeeded, turns) = (true, Mutex::new(()));
+    let mut succeeded = true;
+    let turns = Mutex::new(());
     for batch in waiting {
         succeeded &= make_list(cluster, batch, &turns).await;
     }
@@ -169,7 +170,8 @@ async fn attempt(
     if failure.is_none() && enrolment_failure(batch, &cluster.catalog(), total).is_none() {
         for (shard, choices) in (0..).zip(cluster.choices(batch).await?) {
             for page in choices.chunks(CHOICES_PAGE) {
-                let (attempt, records) = (batch.attempt, page.to_vec());
+                let attempt = batch.attempt;
+                let records = page.to_vec();
                 let request = BatchRequest {
                     shard,
                     batch: number,
@@ -252,7 +254,8 @@ pub async fn finish(cluster: &dyn Cluster) -> bool {
         });
     }
     for (batch, reasons) in finished {
-        let ((counts, reasons), now) = (super::summarise(&reasons), cluster.now());
+        let (counts, reasons) = super::summarise(&reasons);
+        let now = cluster.now();
         let conclude = |batch: &mut CatalogBatch, _: &CatalogState| {
             let state = match batch.state() {
                 BatchState::Cancelling => BatchState::Cancelled,

@@ -286,7 +286,9 @@ mod tests {
     use super::*;
 
     fn entry(n: usize) -> Entry {
-        let (customer, slot, run) = (n as u64, 7, 1);
+        let customer = n as u64;
+        let slot = 7;
+        let run = 1;
         Entry { record: customer + 1, execution: ExecutionId { customer, slot, run } }
     }
 
@@ -312,7 +314,9 @@ mod tests {
     #[test]
     fn only_the_first_scan_of_the_latest_attempt_counts() {
         let mut lists = Lists::default();
-        let (old, new, twin) = (pages(1, 1, 5_000), pages(2, 2, 4_100), pages(2, 3, 4_200));
+        let old = pages(1, 1, 5_000);
+        let new = pages(2, 2, 4_100);
+        let twin = pages(2, 3, 4_200);
         for step in [&old[0], &new[0], &twin[0], &old[1], &twin[1], &old[0]] {
             apply(&mut lists, step.clone());
         }
@@ -356,7 +360,8 @@ mod tests {
         let members = Vec::from_iter((0..head.total).map(|n| Entry::member(2 * n)));
         let mut lists = Lists::default();
         for (number, page) in (0..).zip(members.chunks(PAGE_ENTRIES)) {
-            let (entries, head) = (encode(&head, page), Some(head));
+            let entries = encode(&head, page);
+            let head = Some(head);
             apply(&mut lists, Step::Page(stored::BatchPage { head, number, entries }));
         }
         for (attempt, records) in [(1, vec![2]), (2, vec![4, 8]), (2, vec![8])] {

@@ -39,7 +39,8 @@ pub(crate) fn ready_revision(
     workspace: &str,
     recipients: Recipients<'_>,
 ) -> Result<u64, String> {
-    let (view, mut newest) = (context.view(), 0);
+    let view = context.view();
+    let mut newest = 0;
     for name in recipients.audiences() {
         if let Some(saved) = view.workspace_or_empty(workspace).audiences.get(name) {
             if count(context, workspace, name, saved.revision).is_none() {

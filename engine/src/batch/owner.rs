@@ -33,7 +33,8 @@ pub async fn answer(
     scans: &Semaphore,
     until: Instant,
 ) -> Result<BatchAnswer, String> {
-    let (context, batch) = (&shard.context, request.batch);
+    let context = &shard.context;
+    let batch = request.batch;
     let mut answer = BatchAnswer::default();
     match request.step.as_ref().ok_or("the request is unknown")? {
         Step::Ready(_) => {
@@ -62,7 +63,8 @@ pub async fn answer(
         Step::Progress(_) => answer.progress = context.state.lock().batches.progress(),
         Step::Results(wanted) => {
             wait_for_batch(context, batch, until).await?;
-            let (reader, wanted) = (context.clone(), *wanted);
+            let reader = context.clone();
+            let wanted = *wanted;
             let executor = &context.env.executor;
             return executor.blocking(move || results(&reader, batch, wanted)).await?;
         }
@@ -193,7 +195,8 @@ async fn select(
             // Stop before the deadline, so that the coordinator gets "still being listed" for the batch's status rather than a
             // timeout.
             let until = until.checked_sub(limits::DEADLINE).unwrap_or(until);
-            let (view, space) = (context.view(), selection.workspace.as_str());
+            let view = context.view();
+            let space = selection.workspace.as_str();
             let recipients = Recipients::of_batch(view.workspace_or_empty(space), enrol);
             return members::list(&context, batch, (space, recipients), until);
         }

@@ -143,7 +143,8 @@ impl<'a> Recipients<'a> {
     /// Decides from a customer's message events whether they get a resend. They do if the original was delivered, and they have
     /// reacted neither to it nor to any resend of the same email.
     fn by_messages(self, space: &WorkspaceView, events: Vec<MessageEvent>) -> Choice {
-        let (messages, original) = (fold(events), journey_name(self.resend_of));
+        let messages = fold(events);
+        let original = journey_name(self.resend_of);
         let first = first_send(space, self.resend_of);
         let was_read = |message: &MessageRecord| {
             let reactions = [
@@ -173,7 +174,8 @@ fn stored_events(
     if record.customer.owned().count() > 1 {
         return Handle::current().block_on(all_events(shard, &record.workspace, &record.customer));
     }
-    let (mut events, mut next) = (Vec::new(), Some(0));
+    let mut events = Vec::new();
+    let mut next = Some(0);
     while let Some(from) = next {
         let request = PastRequest { messages: true, from, ..PastRequest::default() };
         let page = page::read(shard, hash, record, &request)?;

@@ -58,7 +58,8 @@ fn task<'a>(view: &'a View, number: u64, list: &List) -> Option<Task<'a>> {
 /// Runs while this node owns the shard.
 pub(crate) async fn run(shard: &Shard) {
     let mut views = shard.context.decides_with();
-    let (mut busy, mut working) = (BTreeSet::new(), FuturesUnordered::new());
+    let mut busy = BTreeSet::new();
+    let mut working = FuturesUnordered::new();
     // Scans from an earlier leadership are out of date.
     shard.context.listings.retain(|_| false);
     loop {
@@ -221,7 +222,8 @@ async fn send(
         batch: batch.number,
         execution: entry.execution.to_string(),
     }))));
-    let (mut moved_to, mut pauses) = (None, Pauses::up_to(LONGEST_PAUSE));
+    let mut moved_to = None;
+    let mut pauses = Pauses::up_to(LONGEST_PAUSE);
     while wait_unless_changed(shard, batch, at).await {
         let reply = match (moved_to.clone(), shard.context.remote.records()) {
             (Some(record), Some(records)) => {
@@ -287,7 +289,8 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn commands_go_in_full_groups_and_keep_the_rate() {
         for (per_second, group) in [(0.2, 1), (5.0, 1), (62.5, 15), (700.0, 16), (6_250.0, 16)] {
-            let (start, interval) = (Instant::now(), Duration::from_secs_f64(1.0 / per_second));
+            let start = Instant::now();
+            let interval = Duration::from_secs_f64(1.0 / per_second);
             let mut schedule = Schedule { rate: 1, interval, next: start };
             let pages = [schedule.next_page(), schedule.next_page()];
             assert!(pages.iter().all(|page| (1..=PAGE).contains(&page.len())));

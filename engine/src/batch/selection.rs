@@ -163,7 +163,8 @@ impl Selection {
         is_late: impl Fn() -> bool,
         mut visit: impl FnMut(Entry, &Execution),
     ) -> Result<bool, ReadError> {
-        let (view, now) = (context.view(), context.env.clock.now());
+        let view = context.view();
+        let now = context.env.clock.now();
         for (record, slot) in snapshot.0 {
             if is_late() {
                 return Ok(false);

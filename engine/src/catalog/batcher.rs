@@ -112,7 +112,9 @@ impl<T, R> Backlog<T, R> {
         mut weigh: impl FnMut(&T) -> Option<usize>,
     ) -> Vec<Waiter<T, R>> {
         let (mut queue, now) = (self.queue.lock(), Instant::now());
-        let (mut batch, mut skipped, mut total) = (Vec::new(), Vec::new(), 0);
+        let mut batch = Vec::new();
+        let mut skipped = Vec::new();
+        let mut total = 0;
         while total < limit
             && let Some(waiter) = queue.waiting.pop_front()
         {
@@ -163,7 +165,8 @@ mod tests {
 
     #[tokio::test]
     async fn batches_are_bounded_and_leave_out_callers_who_gave_up() {
-        let (batcher, now) = (Batcher::default(), Instant::now());
+        let batcher = Batcher::default();
+        let now = Instant::now();
         let ask = |n, seconds| batcher.submit(n, now + Duration::from_secs(seconds), serve);
         assert_eq!(ask(9, 600).now_or_never(), None);
         let asked = [ask(1, 600), ask(2, 600), ask(3, 0), ask(5, 600), ask(7, 600)];

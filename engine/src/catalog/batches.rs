@@ -165,7 +165,8 @@ impl Batches {
         all.insert(batch.number, Arc::new(batch));
         let mut ended: Vec<_> = all.values().filter(|b| has_ended(b)).cloned().collect();
         ended.sort_by_key(|batch| (batch.ended_at, batch.number));
-        let (mut kept, mut results) = (0, 0);
+        let mut kept = 0;
+        let mut results = 0;
         let mut by_workspace: HashMap<&str, usize> = HashMap::new();
         for batch in ended.iter().rev() {
             let in_workspace = by_workspace.entry(&batch.workspace).or_default();

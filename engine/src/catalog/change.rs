@@ -97,7 +97,8 @@ impl Catalog {
     pub async fn follow(self: Arc<Self>) {
         let mut position = self.machine.position.subscribe();
         loop {
-            let (machine, old) = (self.machine.clone(), self.newest.borrow().clone());
+            let machine = self.machine.clone();
+            let old = self.newest.borrow().clone();
             if machine.state().position != old.position {
                 // Compiling is slow and needs a large stack, so keep it off the runtime's threads.
                 let built =
@@ -430,7 +431,8 @@ impl Catalog {
     ) -> impl Future<Output = Result<u64, ChangeError>> + Send + use<> {
         let history = (!rows.is_empty()).then(|| self.history().clone());
         let body = self.entry(change, actor, rows);
-        let (group, mut role) = (self.group.clone(), self.group.role());
+        let group = self.group.clone();
+        let mut role = self.group.role();
         let owned = role.borrow_and_update().clone();
         async move {
             let patience = Instant::now() + crate::limits::DEADLINE_MAX;

@@ -149,7 +149,8 @@ impl ClusterState {
                 ));
             }
             Some(old) => {
-                let (state, joined_at) = (old.state, old.joined_at);
+                let state = old.state;
+                let joined_at = old.joined_at;
                 let joined = state_of(old) == v1::NodeState::Joining;
                 *old = stored::CatalogNode {
                     state: if joined { node.state } else { state },

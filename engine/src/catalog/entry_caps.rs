@@ -72,7 +72,8 @@ impl EntryCaps {
     /// Whether a reservation is granted, if the current state already determines that; `None` if it must go through the log.
     /// Places are never released, so even a stale replica answers correctly.
     pub fn known_result(&self, wanted: &EntryReservation) -> Option<bool> {
-        let (workspace, journey) = (&wanted.workspace, &wanted.journey);
+        let workspace = &wanted.workspace;
+        let journey = &wanted.journey;
         // If the rule's total cap (`at_most`) is full, leave the decision to that cap's reservation, which comes next. The
         // entry then neither takes a daily place nor counts as a daily refusal.
         if let Some(daily) = wanted.daily.as_ref().filter(|daily| daily.total > 0)

@@ -41,7 +41,8 @@ pub fn is_recorded(erasure: &Erasure) -> bool {
 /// Narrows a batch erasure of inactive customers to the one customer who owns `records[place]`. Other erasures are returned
 /// unchanged.
 fn narrow(mut erasure: Erasure, place: usize) -> Erasure {
-    let (mut records, mut addresses) = (0..0, 0..0);
+    let mut records = 0..0;
+    let mut addresses = 0..0;
     for (own_records, own_addresses) in erasure.record_counts.iter().zip(&erasure.address_counts) {
         records = records.end..records.end + *own_records as usize;
         addresses = addresses.end..addresses.end + *own_addresses as usize;
@@ -193,7 +194,8 @@ impl Erasures {
         self.locations.push(backup.place.clone());
         let excess = self.locations.len().saturating_sub(LOCATIONS);
         self.locations.drain(..excess);
-        let (all, index) = (self.all.clone(), self.index.clone());
+        let all = self.all.clone();
+        let index = self.index.clone();
         let ids = index.affected_by_backup(backup.at);
         for mut erasure in ids.filter_map(|id| all.get(id).map(unpack::<Erasure>)) {
             let is_stored = (1..=backup.at).contains(&erasure.erased_at);

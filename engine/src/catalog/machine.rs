@@ -173,7 +173,8 @@ impl CatalogMachine {
     }
 
     fn set(&self, restored: CatalogState) {
-        let (position, cluster) = (restored.position, Arc::new(restored.cluster.clone()));
+        let position = restored.position;
+        let cluster = Arc::new(restored.cluster.clone());
         self.access.send_replace(restored.access.clone());
         // The old state may be large, so it is freed after the lock is released.
         let _old = std::mem::replace(&mut *self.state.lock(), Arc::new(restored));

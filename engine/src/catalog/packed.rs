@@ -67,11 +67,13 @@ impl Leaf {
 
     /// A copy in which `entry` replaces the entries `from..to`.
     fn spliced(&self, from: usize, to: usize, entry: Option<Entry<'_>>) -> Leaf {
-        let (start, end) = (self.start(from), self.start(to));
+        let start = self.start(from);
+        let end = self.start(to);
         let (key, value) = entry.unwrap_or_default();
         let slot = entry.map(|_| Slot { key: start as u32, value: (start + key.len()) as u32 });
         let mut slots = [&self.slots[..from], slot.as_slice(), &self.slots[to..]].concat();
-        let (added, removed) = ((key.len() + value.len()) as u32, (end - start) as u32);
+        let added = (key.len() + value.len()) as u32;
+        let removed = (end - start) as u32;
         for later in &mut slots[from + slot.as_slice().len()..] {
             later.key = later.key + added - removed;
             later.value = later.value + added - removed;
@@ -213,8 +215,10 @@ mod tests {
 
     #[test]
     fn the_map_and_its_clones_agree_with_a_btree() {
-        let (mut map, mut model) = (PackedMap::default(), BTreeMap::new());
-        let (mut old_map, mut old_model) = (map.clone(), model.clone());
+        let mut map = PackedMap::default();
+        let mut model = BTreeMap::new();
+        let mut old_map = map.clone();
+        let mut old_model = model.clone();
         for step in 0..12_000_u64 {
             let random = xxh3_64(&step.to_le_bytes());
             let key = (random % 400).to_string().into_bytes();

@@ -25,7 +25,8 @@ impl StoredSecrets {
     }
 
     pub(super) fn change(&mut self, at: i64, actor: String, change: SecretChange) {
-        let (all, workspace) = (Arc::make_mut(&mut self.0), change.workspace);
+        let all = Arc::make_mut(&mut self.0);
+        let workspace = change.workspace;
         match change.step {
             Some(Step::Set(new)) => {
                 let key = (workspace.clone(), new.name.clone());

@@ -135,8 +135,9 @@ mod tests {
 
     #[test]
     fn a_release_keeps_a_pause_that_was_set_separately() {
-        let (pause, hold, release) =
-            (Step::Pause(String::new()), Step::Hold(true), Step::Hold(false));
+        let pause = Step::Pause(String::new());
+        let hold = Step::Hold(true);
+        let release = Step::Hold(false);
         for (steps, is_paused, is_held) in [
             ([&hold, &hold, &pause], true, true),
             ([&hold, &hold, &release], false, false),
@@ -162,7 +163,8 @@ mod tests {
     #[test]
     fn a_discard_and_a_resume_exclude_each_other() {
         let mut pauses = SendingPauses::default();
-        let (pause, discard) = (Step::Pause(String::new()), Step::Discard(String::new()));
+        let pause = Step::Pause(String::new());
+        let discard = Step::Discard(String::new());
         for (scope, step, is_applied, is_paused) in [
             ("shop", discard.clone(), false, false),
             ("shop", pause.clone(), true, true),

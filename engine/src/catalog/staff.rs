@@ -62,7 +62,8 @@ impl CatalogState {
             }
         };
         let covers = |place: &str| place == EVERYWHERE || place == workspace;
-        let (access, hashed) = (&self.access, hash(&address));
+        let access = &self.access;
+        let hashed = hash(&address);
         let own_departures = || access.departures().iter().filter(|one| one.person == hashed);
         let mut people = access.principals().filter(|one| one.account.is_none());
         let has_left = match people.find(|person| is_theirs(&person.name)) {

@@ -131,7 +131,8 @@ impl SuppressionFeed {
 
     /// The changes that are kept for a [hashed address](hashed_address).
     pub fn of_address(&self, workspace: &str, hashed: &str) -> Vec<StreamedSuppression> {
-        let (start, end) = (format!("{workspace}\0").into_bytes(), fingerprint(hashed));
+        let start = format!("{workspace}\0").into_bytes();
+        let end = fingerprint(hashed);
         let all = self.0.ascending(&start).take_while(|(key, _)| key.starts_with(&start));
         all.filter(|(key, _)| key.ends_with(&end)).map(|(_, value)| unpack(value)).collect()
     }

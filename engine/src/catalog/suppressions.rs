@@ -170,7 +170,8 @@ impl Suppressions {
 
     /// The entries that are stored with a plain address whose [hash](hashed_address) is `hashed`.
     pub fn readable(&self, workspace: &str, hashed: &str) -> impl Iterator<Item = Suppression> {
-        let (list, prefix) = (self.list(workspace), fingerprint(hashed));
+        let list = self.list(workspace);
+        let prefix = fingerprint(hashed);
         let keys = list.by_hash.ascending(&prefix);
         keys.map_while(move |(key, _)| key.strip_prefix(&prefix))
             .filter_map(move |key| Some(entry_from((key, list.entries.get(key)?))))
@@ -209,7 +210,8 @@ impl Suppressions {
 
     /// Removes entries, and then adds or replaces others.
     pub fn change(&mut self, change: SuppressionChange) {
-        let (lists, workspace) = (Arc::make_mut(&mut self.0), change.workspace);
+        let lists = Arc::make_mut(&mut self.0);
+        let workspace = change.workspace;
         let list = lists.entry(workspace.clone()).or_default();
         for entry in &change.remove {
             list.remove(&workspace, entry);

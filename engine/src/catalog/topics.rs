@@ -87,7 +87,8 @@ impl CatalogState {
         for address in &who.addresses {
             entries.extend(self.suppressions_of(workspace, address));
         }
-        let (mut left, mut joined) = (BTreeMap::<String, i64>::new(), BTreeSet::new());
+        let mut left = BTreeMap::<String, i64>::new();
+        let mut joined = BTreeSet::new();
         for entry in entries.into_iter().filter(|entry| !entry.topic.is_empty()) {
             if entry.reason == JOINED {
                 joined.insert(entry.topic);
@@ -98,7 +99,8 @@ impl CatalogState {
         }
         let mut choices = Vec::new();
         for topic in policy.topics() {
-            let (unsubscribed_at, opt_in) = (left.remove(&topic.topic), topic.is_opt_in());
+            let unsubscribed_at = left.remove(&topic.topic);
+            let opt_in = topic.is_opt_in();
             choices.push(TopicChoice {
                 topic: topic.topic.clone(),
                 title: topic.title(""),

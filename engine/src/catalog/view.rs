@@ -121,7 +121,8 @@ impl View {
                     to.or_default().paths.push(definition);
                 }
                 Err(error) => {
-                    let (workspace, name) = (&paths.workspace, &paths.name);
+                    let workspace = &paths.workspace;
+                    let name = &paths.name;
                     tracing::error!(workspace, name, %error, "a path definition of the catalog cannot be read");
                 }
             }

@@ -24,7 +24,8 @@ pub(crate) fn activity_to(activity: &Activity) -> Option<stored::Activity> {
 pub(crate) fn activity_from(stored: Option<stored::Activity>) -> Activity {
     let stored = stored.unwrap_or_default();
     let signals = stored.signals.into_iter().map(|signal| {
-        let (first, last) = (Time(signal.first), Time(signal.last));
+        let first = Time(signal.first);
+        let last = Time(signal.last);
         (signal.r#type, Occurrences { first, last })
     });
     Activity {

@@ -161,7 +161,8 @@ pub fn why_to(
 }
 
 fn way_to(way: &Way) -> v1::Way {
-    let (mut waits_for, mut absent) = (Vec::new(), Vec::new());
+    let mut waits_for = Vec::new();
+    let mut absent = Vec::new();
     let mut conditions = Vec::new();
     for waiting in &way.waits_for {
         if let Waiting::Absence { kind, .. } = waiting {

@@ -141,7 +141,8 @@ pub fn latest_to(latest: &BTreeMap<String, Latest>) -> Vec<stored::LatestValue> 
 
 pub fn latest_from(list: Vec<stored::LatestValue>) -> BTreeMap<String, Latest> {
     let convert = |latest: stored::LatestValue| {
-        let (value, occurred) = (latest.value, Time(latest.occurred));
+        let value = latest.value;
+        let occurred = Time(latest.occurred);
         let since = latest.since.map(Time);
         (latest.name, Latest { value, occurred, since })
     };
@@ -353,7 +354,8 @@ pub fn result_to(
 /// Reads the result of [`result_to`].
 pub fn result_from(result: &stored::ForwardedResult) -> AttemptResult {
     use stored::forwarded_result::Kind;
-    let (text, next) = (result.text.clone(), Time(result.next));
+    let text = result.text.clone();
+    let next = Time(result.next);
     match result.kind() {
         Kind::Done => match sojourn_journey::value::Value::from_json(&result.result) {
             Ok(result) => AttemptResult::Completed { detail: text, result },

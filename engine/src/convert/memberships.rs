@@ -84,7 +84,8 @@ pub fn memberships_to(memberships: &Memberships) -> stored::Memberships {
 pub fn memberships_from(from: stored::Memberships) -> Result<Memberships, Unreadable> {
     let absolute = |offset: i64| Time(from.at.wrapping_add(offset));
     let entry = |(place, key): (usize, &u32)| {
-        let (flags, next) = (*from.flags.get(place)?, *from.next.get(place)?);
+        let flags = *from.flags.get(place)?;
+        let next = *from.next.get(place)?;
         Some(Membership {
             key: Key(*key),
             member: flags & MEMBER != 0,

@@ -71,7 +71,8 @@ pub(super) fn migrated_from(event: v1::event::Migrated) -> Result<Migrated, Unre
             value: value_from(need(note.value, "the value of a note")?)?,
         })
     };
-    let (timers, notes) = (event.timers.into_iter(), event.notes.into_iter());
+    let timers = event.timers.into_iter();
+    let notes = event.notes.into_iter();
     Ok(Migrated {
         from_version: event.from_version,
         version: event.version,

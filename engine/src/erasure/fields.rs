@@ -36,7 +36,8 @@ pub(super) enum Holder {
 
 /// The words of a name in snake case, camel case or with spaces.
 fn words(name: &str) -> Vec<String> {
-    let (mut spaced, mut was_lower) = (String::new(), false);
+    let mut spaced = String::new();
+    let mut was_lower = false;
     for c in name.chars() {
         if was_lower && c.is_uppercase() {
             spaced.push(' ');

@@ -41,7 +41,8 @@ pub fn inspect(
     let Some(record) = tombstone::find(&bucket, id) else {
         return Ok(RecordInspection::default());
     };
-    let (workspace, customer) = (record.workspace.as_str(), &record.customer);
+    let workspace = record.workspace.as_str();
+    let customer = &record.customer;
     let id_of = |key: &Identifier| RecordId::of(workspace, key).to_string();
     let mut found = RecordInspection {
         exists: !record.is_tombstone(),
@@ -59,7 +60,8 @@ pub fn inspect(
     }
     let mut book = AddressBook::new(definitions, customer);
     let mut addresses = book.addresses();
-    let (mut destinations, mut passed) = (BTreeSet::new(), VecDeque::new());
+    let mut destinations = BTreeSet::new();
+    let mut passed = VecDeque::new();
     each_decision(replica, id.hash, record, |decision| {
         book.add(decision);
         for event in decision.parts.iter().flat_map(|part| &part.events) {

@@ -133,7 +133,8 @@ impl Person {
 
     /// Whether the person has an identifier of this name, but not with this value.
     pub fn has_other_value(&self, name: &str, value: &str) -> bool {
-        let (workspace, stem) = (&self.workspace, stem_of(name));
+        let workspace = &self.workspace;
+        let stem = stem_of(name);
         self.terms.contains(&Term::Stem.of(workspace, &[&stem]))
             && !self.terms.contains(&Term::Named.of(workspace, &[&stem, value]))
     }
@@ -162,7 +163,8 @@ impl Person {
     }
 
     fn terms_of(&self, identifier: &Identifier) -> Vec<u64> {
-        let (workspace, value) = (&self.workspace, identifier.value.as_str());
+        let workspace = &self.workspace;
+        let value = identifier.value.as_str();
         let stem = stem_of(&identifier.name);
         let mut terms = vec![Term::Named.of(workspace, &[&stem, value])];
         if is_unique(value) {

@@ -101,7 +101,8 @@ impl Mentions {
         if packed.is_empty() {
             return Ok(false);
         }
-        let (mut bucket, mut changed) = (unpack(packed)?, false);
+        let mut bucket = unpack(packed)?;
+        let mut changed = false;
         for record in &mut bucket {
             for conflict in &mut Arc::make_mut(&mut record.customer).links.conflicts {
                 if self.concerns(workspace, conflict)

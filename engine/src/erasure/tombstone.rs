@@ -112,7 +112,8 @@ pub(crate) fn apply(
         state.ignored += 1;
         return Ok(Verdict::Ignored);
     }
-    let (hourly_since, mut exits) = (state.hourly_since(), Vec::new());
+    let hourly_since = state.hourly_since();
+    let mut exits = Vec::new();
     let executions = record.iter().flat_map(|record| &record.executions);
     for execution in executions.filter(|execution| !execution.is_ended()) {
         let end = Event {
@@ -127,7 +128,8 @@ pub(crate) fn apply(
                 by: None,
             },
         };
-        let (counters, events) = (&mut state.counters, [end]);
+        let counters = &mut state.counters;
+        let events = [end];
         counters.count(&decision.workspace, Some(execution), &events);
         exits.extend(Occurrence::among(Some(execution), &events, false));
     }

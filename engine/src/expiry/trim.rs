@@ -36,7 +36,8 @@ impl Trim {
 
     /// The part of a history record that survives the expiry; `None` if nothing does.
     pub fn apply(&self, record: Record) -> Result<Option<Record>, Unreadable> {
-        let (index, sub) = (record.index, record.sub);
+        let index = record.index;
+        let sub = record.sub;
         if index >= self.before {
             return Ok(Some(record));
         }

@@ -76,7 +76,8 @@ impl Replay {
             let Some(first) = part.events.first() else {
                 continue;
             };
-            let (journey, instance) = (part.journey.clone(), part.instance.clone());
+            let journey = part.journey.clone();
+            let instance = part.instance.clone();
             let key = (decision.customer.clone(), journey, instance, part.run);
             let started = || Execution::begin(first).map(Live::new);
             // Events after the end, such as the results of actions, change no row.
@@ -127,7 +128,8 @@ impl Replay {
                 let link = adopt.link.as_ref();
                 let adopted = packed_from(&adopt.packed)?.executions;
                 for e in adopted.iter().filter(|e| !e.is_ended()) {
-                    let (journey, instance) = (e.journey.clone(), e.instance.clone());
+                    let journey = e.journey.clone();
+                    let instance = e.instance.clone();
                     let key = (decision.customer.clone(), journey, instance, e.run);
                     let live = Live {
                         adopted_from: link.map(|link| (link.identifier.clone(), link.revision)),
@@ -152,7 +154,9 @@ pub(super) fn add_rows(
     replica: &impl Replica,
     hash: u64,
 ) -> Result<(), ReadError> {
-    let (request, selection, window) = (page.request, page.selection, page.window);
+    let request = page.request;
+    let selection = page.selection;
+    let window = page.window;
     let workspace = request.workspace.as_str();
     let is_visits = selection.table() == ExportTable::Visits;
     let live_row = |e: &Execution| {
@@ -174,7 +178,8 @@ pub(super) fn add_rows(
         count
     };
     let mut replay = Replay::default();
-    let (mut is_opened, mut is_closed) = (false, false);
+    let mut is_opened = false;
+    let mut is_closed = false;
     records_while(replica, hash, 0, |record| {
         if record.index > window.after && !std::mem::replace(&mut is_opened, true) {
             for live in replay.live.values_mut() {
@@ -248,7 +253,8 @@ pub fn adoption(
 ) -> Result<v1::ExecutionAdoption, ReadError> {
     let to = identifier_from(handover.to.clone().unwrap_or_default());
     let merge = (handover.from.clone(), handover.revision);
-    let (mut replay, mut adopted) = (Replay::default(), false);
+    let mut replay = Replay::default();
+    let mut adopted = false;
     records_while(replica, customer_hash(workspace, &to), 0, |record| {
         let decision = Decision::decode(&record.bytes)?;
         if decision.workspace != workspace || decision.customer != to {

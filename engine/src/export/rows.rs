@@ -251,7 +251,8 @@ pub(super) fn message(
     decision: &Decision,
     event: &v1::MessageEvent,
 ) -> Option<ExportRow> {
-    let (kind, occurred) = (messages::type_of(event), Time(event.time));
+    let kind = messages::type_of(event);
+    let occurred = Time(event.time);
     if !is_in_period(selection, occurred)
         || !has_type(selection, kind)
         || !has_journey(selection, &event.journey)

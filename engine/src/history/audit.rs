@@ -114,7 +114,8 @@ impl Store {
         oldest_first: bool,
         mut visit: impl FnMut(AuditRecord) -> bool,
     ) -> Result<(), Damaged> {
-        let (after, before) = (key(shard, after), key(shard, before));
+        let after = key(shard, after);
+        let before = key(shard, before);
         if after >= before {
             return Ok(());
         }

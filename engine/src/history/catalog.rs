@@ -48,7 +48,8 @@ impl Store {
         self.sound()?;
         self.write_queued_audit();
         let (old, old_count) = self.catalog_generation()?.unwrap_or_default();
-        let (generation, mut count) = (old + 1, 0);
+        let generation = old + 1;
+        let mut count = 0;
         for piece in pieces {
             self.faults.writing(WRITING, || {
                 let packed = zstd::bulk::compress(&piece, COMPRESSION_LEVEL)?;

@@ -255,7 +255,9 @@ mod tests {
         let mut all = items();
         all.insert(1, large);
         all.iter().cloned().for_each(|item| packing.push(item));
-        let (mut unpacking, mut found, mut pieces) = (None, Vec::new(), 0);
+        let mut unpacking = None;
+        let mut found = Vec::new();
+        let mut pieces = 0;
         while let Some(bytes) = packing.next() {
             assert!(bytes.len() < PIECE_BYTES + 100, "{} bytes", bytes.len());
             let piece = decode(&bytes).expect("a piece");

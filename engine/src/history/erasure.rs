@@ -29,7 +29,8 @@ fn notes_of(shard: u16) -> [u8; 3] {
 }
 
 fn note_key(shard: u16, id: RecordId) -> Vec<u8> {
-    let (hash, check) = (id.hash.to_be_bytes(), id.check.to_be_bytes());
+    let hash = id.hash.to_be_bytes();
+    let check = id.check.to_be_bytes();
     [notes_of(shard).as_slice(), &hash, &check].concat()
 }
 
@@ -62,7 +63,8 @@ impl Store {
             || self.marks.prefix(notes_of(shard)),
             |note, index| {
                 if let (Some(hash), Some(check)) = (note.get(3..11), note.get(11..)) {
-                    let (hash, check) = (be64(hash), be64(check));
+                    let hash = be64(hash);
+                    let check = be64(check);
                     erased.insert(RecordId { hash, check }, be64(index));
                 }
                 Ok(())
@@ -94,7 +96,8 @@ impl Store {
         self.rewrite_before(batch, shard, id.hash, index, |record| {
             Ok(record.owner().is_some_and(|(_, of)| of != id).then_some(record))
         })?;
-        let (first, last) = ((id.hash, 0, 0), (id.hash, u64::MAX, u32::MAX));
+        let first = (id.hash, 0, 0);
+        let last = (id.hash, u64::MAX, u32::MAX);
         for (run, ended) in self.ended(shard, first, last, usize::MAX, index)? {
             if RecordId::of_stored(&ended.workspace, ended.customer.as_ref()) == id {
                 batch.remove(&self.ended, ended_key(shard, run));

@@ -52,7 +52,8 @@ impl Store {
             batch.insert(&self.records, record_key(shard, customer, first.index), pack(records));
         }
         self.index_streamed(batch, shard, customer, records);
-        let (mut expiries, mut erasures) = (BTreeMap::new(), BTreeMap::new());
+        let mut expiries = BTreeMap::new();
+        let mut erasures = BTreeMap::new();
         for record in records {
             let cause = record.ending();
             if let Some(leave) = cause.leave.filter(|leave| leave.expires || leave.by_age) {
@@ -85,7 +86,8 @@ impl Store {
                     return Ok(());
                 }
                 let mut batch = self.db.batch();
-                let (customer, index) = (be64(note.get(3..11).unwrap_or_default()), be64(index));
+                let customer = be64(note.get(3..11).unwrap_or_default());
+                let index = be64(index);
                 if note.len() > 11 {
                     self.trim(&mut batch, shard, customer, index)?;
                 } else {
@@ -166,7 +168,8 @@ impl Store {
         customer: u64,
         before: u64,
     ) -> Result<(), Damaged> {
-        let (first, last) = ((customer, 0, 0), (customer, u64::MAX, u32::MAX));
+        let first = (customer, 0, 0);
+        let last = (customer, u64::MAX, u32::MAX);
         for (run, _) in self.ended(shard, first, last, usize::MAX, before.saturating_sub(1))? {
             batch.remove(&self.ended, ended_key(shard, run));
         }

@@ -171,7 +171,8 @@ impl Store {
                 )
             })?
         };
-        let (after, up_to) = (taking.pieces.after, taking.pieces.up_to);
+        let after = taking.pieces.after;
+        let up_to = taking.pieces.up_to;
         // Validate the whole piece before writing any of it.
         let mut customers = Vec::new();
         let mut unmatched = Vec::new();

@@ -245,7 +245,8 @@ impl<'a> Scrub<'a> {
 
     /// Makes fjall start a new journal and delete the old ones, which also moves all rows into tables.
     fn replace_journal(&self, dir: &Path, scratch: &Keyspace) -> Result<(), String> {
-        let (old, padding) = (journals(dir)?, padding());
+        let old = journals(dir)?;
+        let padding = padding();
         for _ in 0..PADDINGS {
             if !journals(dir)?.is_subset(&old) {
                 break;

@@ -37,7 +37,8 @@ fn number_at(key: &[u8], start: usize) -> u64 {
 
 /// The workspace hash and time of an encoded `stored::Decision` whose `counted.streamed` is set.
 fn streamed(decision: &[u8]) -> Option<(u64, u64)> {
-    let (mut workspace, mut at) = (&[][..], 0);
+    let mut workspace = &[][..];
+    let mut at = 0;
     for found in fields(decision) {
         let found = found.ok()?;
         match found.number {
@@ -139,7 +140,8 @@ mod tests {
                 counted: Some(stored::Counted { streamed, ..Default::default() }),
                 ..Default::default()
             };
-            let (sub, bytes) = (0, decision.encode_to_vec().into());
+            let sub = 0;
+            let bytes = decision.encode_to_vec().into();
             store.put_records(&mut batch, 3, 100 - index, &[Record { index, sub, bytes }]);
         }
         batch.commit().expect("written");

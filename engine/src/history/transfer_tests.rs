@@ -121,8 +121,10 @@ fn the_next_call_finishes_an_interrupted_deletion() {
 #[test]
 fn history_beyond_the_mark_is_cleared_before_the_next_write() {
     let dir = tempfile::tempdir().expect("a folder");
-    let (first, second) = (dir.path().join("first"), dir.path().join("second"));
-    let (first, second) = (open(&first), open(&second));
+    let first = dir.path().join("first");
+    let second = dir.path().join("second");
+    let first = open(&first);
+    let second = open(&second);
     // The senders' checkpoints have different boundaries.
     checkpoint(&first, SHARD, 1..=5);
     checkpoint(&first, SHARD, 6..=14);
@@ -169,8 +171,10 @@ fn history_beyond_the_mark_is_cleared_before_the_next_write() {
 #[test]
 fn a_transfer_keeps_the_unmatched_signals_of_one_decision_together() {
     let dir = tempfile::tempdir().expect("a folder");
-    let (giver, taker) = (dir.path().join("giver"), dir.path().join("taker"));
-    let (giver, taker) = (open(&giver), open(&taker));
+    let giver = dir.path().join("giver");
+    let taker = dir.path().join("taker");
+    let giver = open(&giver);
+    let taker = open(&taker);
     let mut waiting = Waiting::default();
     let mut note = |index: u64, runs: &[u64]| {
         waiting.unmatched(UnmatchedRows::new(

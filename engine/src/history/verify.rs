@@ -28,7 +28,8 @@ impl TableFile {
     /// It cannot be read or does not match its checksum. [`Store::verification_failed`] decides whether that is damage.
     pub fn verify(&self) -> io::Result<u64> {
         let mut file = BufReader::with_capacity(BUFFER_BYTES, File::open(&self.path)?);
-        let (mut hasher, mut size) = (Xxh3Default::new(), 0);
+        let mut hasher = Xxh3Default::new();
+        let mut size = 0;
         while let bytes @ [_, ..] = file.fill_buf()? {
             let count = bytes.len();
             hasher.update(bytes);

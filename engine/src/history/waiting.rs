@@ -245,7 +245,8 @@ impl Waiting {
         });
         let mut found: Vec<Note> = Vec::new();
         for rows in all {
-            let (index, sub) = (rows.index, rows.sub);
+            let index = rows.index;
+            let sub = rows.sub;
             let last = found.last().map(|n| (n.index, n.sub));
             if found.len() >= at_most && last != Some((index, sub)) {
                 break;

@@ -34,7 +34,8 @@ pub fn disagreements(records: &[CustomerState]) -> Vec<String> {
     let listed = listed_links(records);
     let mut found = Vec::new();
     for record in records {
-        let (workspace, key) = (&*record.workspace, &record.customer.key);
+        let workspace = &*record.workspace;
+        let key = &record.customer.key;
         let other = |key| by_key.get(&(workspace, key)).map(|other| &other.linking);
         let revision_of = |key| other(key).map_or(0, |other| other.revision);
         let mut report = |text: String| found.push(format!("{text} (workspace {workspace})"));

@@ -16,7 +16,8 @@ const LONGEST_PAUSE: Duration = Duration::from_secs(1);
 /// Retries a step with backoff until the answer is not [`Answer::Busy`].
 async fn insist(records: &dyn Records, record: &CustomerKey, step: Step) -> Answer {
     let gives_up = bugs::has(Bug::ResumeOnTimeout) && matches!(step, Step::Offer(_));
-    let (step, mut pauses) = (input(step), Pauses::up_to(LONGEST_PAUSE));
+    let step = input(step);
+    let mut pauses = Pauses::up_to(LONGEST_PAUSE);
     loop {
         let until = Instant::now() + limits::DEADLINE;
         match ask(records, record.clone(), &step, until).await {

@@ -140,7 +140,8 @@ pub fn apply(
         }
         Step::Conflicts(_) => return Ok(0),
         Step::ForgetConflicts(step) => {
-            let (mentions, workspace) = (Mentions::from(step), &record.workspace);
+            let mentions = Mentions::from(step);
+            let workspace = &record.workspace;
             let conflicts = &mut Arc::make_mut(&mut record.customer).links.conflicts;
             conflicts.retain(|conflict| !mentions.concerns(workspace, conflict));
             return Ok(0);

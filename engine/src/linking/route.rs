@@ -205,7 +205,8 @@ impl<'a> Router<'a> {
         input: &Input,
     ) -> Option<Claim> {
         self.check_deadline().ok()?;
-        let (claim, signal) = (Claim::next(settings, route, ours)?, signal_of(input)?);
+        let claim = Claim::next(settings, route, ours)?;
+        let signal = signal_of(input)?;
         let customer = CustomerKey::new(self.workspace, ours.customer.key.clone());
         let is_made = claim.make(self.records, &customer, signal, self.until);
         is_made.await.then_some(claim)

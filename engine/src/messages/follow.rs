@@ -281,7 +281,8 @@ impl<'a> Follower<'a> {
         let data: serde_json::Value = serde_json::from_slice(&signal.data).unwrap_or_default();
         let text = |name: &str| data[name].as_str().unwrap_or_default().to_owned();
         let first = decision.counted.as_ref().and_then(|c| c.engagement.as_deref());
-        let (is_feedback, is_complaint) = (signal.r#type == FEEDBACK, data["complaint"] == true);
+        let is_feedback = signal.r#type == FEEDBACK;
+        let is_complaint = data["complaint"] == true;
         for (kind, applies) in [
             (Kind::Opened, first.is_some_and(|first| first.opened)),
             (Kind::Clicked, first.is_some_and(|first| first.clicked)),
@@ -330,7 +331,8 @@ pub(crate) fn replay(
     indexes: RangeInclusive<u64>,
     mut visit: impl FnMut(&Record, &Decision, Vec<MessageEvent>) -> bool,
 ) -> Result<(), ReadError> {
-    let (mut follower, mut elsewhere) = (Follower::new(shard), Vec::<MessageEvent>::new());
+    let mut follower = Follower::new(shard);
+    let mut elsewhere = Vec::<MessageEvent>::new();
     records_while(shard, hash, 0, |record| {
         if record.index > *indexes.end() {
             return Ok(false);

@@ -40,7 +40,8 @@ struct Due {
 pub(super) async fn run(shard: &Shard) {
     let context = &shard.context;
     let mut catalog = context.decides_with();
-    let (mut known, mut quiet) = (Vec::new(), Time(0)..Time(0));
+    let mut known = Vec::new();
+    let mut quiet = Time(0)..Time(0);
     loop {
         let periods = periods(context);
         if periods.is_empty() {
@@ -70,7 +71,9 @@ fn periods(context: &ShardContext) -> Vec<(String, u32)> {
 
 /// Scans every record once, and returns whether all due expiries succeeded.
 async fn round(shard: &Shard) -> Result<bool, String> {
-    let (context, mut next, mut is_complete) = (&shard.context, Some(0), true);
+    let context = &shard.context;
+    let mut next = Some(0);
+    let mut is_complete = true;
     while let Some(from) = next {
         let reader = context.clone();
         let read = move || find_due(&reader, from).map_err(|e| e.to_string());
@@ -104,7 +107,8 @@ fn find_due(context: &ShardContext, from: u64) -> Result<(Vec<Due>, Option<u64>)
             tracing::error!(shard = context.shard, %error, "cannot read a customer's old history");
         });
         let has_old = matches!(boundary, Ok(Some(_)));
-        let (kept, moved) = (Trim::new(record).kept, record.linking.moved.clone());
+        let kept = Trim::new(record).kept;
+        let moved = record.linking.moved.clone();
         if moved.iter().any(|(id, _)| kept.contains(id)) || has_old {
             found.push(Due { key: CustomerKey::of(hash, record), cutoff, moved });
         }
@@ -117,7 +121,8 @@ fn find_due(context: &ShardContext, from: u64) -> Result<(Vec<Due>, Option<u64>)
 /// before the expiry is requested: a record that asked while handling it could deadlock with the
 /// other record reading its history.
 async fn released(context: &ShardContext, due: &Due) -> Vec<ExecutionId> {
-    let (workspace, mut released) = (&*due.key.workspace, Vec::new());
+    let workspace = &*due.key.workspace;
+    let mut released = Vec::new();
     let Some(records) = context.remote.records() else {
         return released;
     };

@@ -32,7 +32,8 @@ impl Shard {
 
     /// Reports the attempts that an unplanned end of the leadership has cut off.
     pub(super) fn warn_interrupted(&self) {
-        let (has_calls, attempts) = (self.work.has_leases(), self.context.outlet.running());
+        let has_calls = self.work.has_leases();
+        let attempts = self.context.outlet.running();
         if has_calls || attempts > 0 {
             tracing::warn!(
                 shard = self.number,
@@ -51,7 +52,8 @@ impl Shard {
             return;
         };
         for (action, known) in self.context.outlet.results() {
-            let (records, context) = (records.clone(), self.context.clone());
+            let records = records.clone();
+            let context = self.context.clone();
             tasks.spawn(async move {
                 let result = result_to(known.execution, action.2, known.attempt, &known.result);
                 owed::forward(&*records, &action.0, result).await;
@@ -69,7 +71,8 @@ impl Shard {
             result,
         });
         let (sender, reply) = oneshot::channel();
-        let (customer, responder) = (action.customer.clone(), Responder::once(sender));
+        let customer = action.customer.clone();
+        let responder = Responder::once(sender);
         if let Err(refused) = self.customers.submit_inner(customer, input, responder) {
             refused.responder.give(refused.reply);
         }

@@ -41,7 +41,8 @@ pub(super) async fn run(context: Arc<ShardContext>, customers: Arc<ActiveCustome
     let mut from = 0;
     loop {
         tokio::time::sleep(PAUSE).await;
-        let (history, shard) = (context.history.clone(), context.shard);
+        let history = context.history.clone();
+        let shard = context.shard;
         let read = context.env.executor.blocking(move || {
             history.evicted_from(shard, from, limits::LEAVING).map_err(|e| e.to_string())
         });

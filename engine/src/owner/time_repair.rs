@@ -98,8 +98,10 @@ pub(super) async fn decide_all(
     input: Input,
     is_ahead: IsAhead,
 ) -> Result<Pass, String> {
-    let (context, input) = (&shard.context, Arc::new(input));
-    let (mut pass, mut from) = (Pass::default(), Bound::Unbounded);
+    let context = &shard.context;
+    let input = Arc::new(input);
+    let mut pass = Pass::default();
+    let mut from = Bound::Unbounded;
     loop {
         let hashes: Vec<u64> = {
             let state = context.state.lock();

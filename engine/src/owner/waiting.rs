@@ -39,7 +39,8 @@ impl Shard {
         until: Option<Instant>,
         mut visit: impl FnMut(WorkItem, &Action),
     ) -> bool {
-        let (mut from, mut is_complete) = (0, true);
+        let mut from = 0;
+        let mut is_complete = true;
         while until.is_none_or(|until| Instant::now() < until) {
             let (slots, next) = scan::slots(self, from..=u64::MAX, PAGE);
             for (_, slot) in
@@ -68,7 +69,8 @@ impl Shard {
     }
 
     fn is_in_flight(&self, message: &WorkItem) -> bool {
-        let (customer, key) = (message.customer.clone(), message.key.clone());
+        let customer = message.customer.clone();
+        let key = message.key.clone();
         let outlet = &self.context.outlet;
         outlet.is_running(&(customer, key, message.number)) || self.work.is_leased(message)
     }
@@ -145,7 +147,8 @@ impl Shard {
     }
 
     async fn discard(self: &Arc<Self>, pause: &v1::SendingPause) -> Result<u64, String> {
-        let (shard, scope) = (self.clone(), pause.workspace.clone());
+        let shard = self.clone();
+        let scope = pause.workspace.clone();
         let journey = pause.discard.clone().unwrap_or_default().journey;
         // List the messages first, so that messages which journeys create in response to the discard are not discarded too.
         let listing = self.context.env.executor.blocking(move || {
@@ -170,7 +173,8 @@ impl Shard {
             messages
         });
         let messages = listing.await?;
-        let (until, mut count) = (Instant::now() + RUNNING_WITHIN, 0);
+        let until = Instant::now() + RUNNING_WITHIN;
+        let mut count = 0;
         for batch in messages.chunks(AT_ONCE) {
             let each = batch.iter().map(|m| self.discard_one(pause, m, until));
             let discarded = futures::future::join_all(each).await;
@@ -217,7 +221,8 @@ impl Shard {
     /// Rereads a message to get its current attempt number. Returns `None` if it is no longer
     /// pending, and `listed` unchanged if a merge has moved its execution.
     fn still_pending(&self, listed: &WorkItem) -> Option<WorkItem> {
-        let (who, id) = (&listed.customer, listed.execution());
+        let who = &listed.customer;
+        let id = listed.execution();
         let state = self.context.state.lock();
         let record = state.customer(who.hash, &who.workspace, &who.key).ok()??;
         let Some(execution) = record.execution_by_id(id) else {

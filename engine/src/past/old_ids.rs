@@ -85,8 +85,8 @@ pub(crate) fn find(
     let known = context.old_ids.lock().lists.get(&hash).cloned().unwrap_or_default();
     let mut indexes = known.indexes(id);
     if known.valid_until < now {
-        let (mut list, margin) =
-            (List::clone(&known), Span(context.dedup_window.0.min(INDEXED.0) / 2));
+        let mut list = List::clone(&known);
+        let margin = Span(context.dedup_window.0.min(INDEXED.0) / 2);
         records_while(context, hash, from.max(known.next), |record| {
             let outline = Outline::read(&record.bytes)?;
             if let Some(signal) = outline.signal {
@@ -121,7 +121,8 @@ mod tests {
     fn the_lists_stay_within_their_limit_and_the_newest_is_kept() {
         let mut cache = OldIds::default();
         for n in 0..100_u64 {
-            let (hash, ids) = (n * 7 % 40, vec![(5, 1); 50_000]);
+            let hash = n * 7 % 40;
+            let ids = vec![(5, 1); 50_000];
             cache.insert(hash, List { ids, next: 1, valid_until: Time(9) });
             assert_eq!(cache.bytes, cache.lists.values().map(|list| list.bytes()).sum::<usize>());
             assert!(cache.bytes <= CACHE_BYTES);

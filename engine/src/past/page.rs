@@ -84,7 +84,8 @@ pub(super) fn from_trace(
     request: &PastRequest,
 ) -> (PastPage, bool) {
     let lacks_messages = record.last.is_some() && needs_messages(context, request);
-    let (mut page, state) = (new_page(record, request), context.state.lock());
+    let mut page = new_page(record, request);
+    let state = context.state.lock();
     let wants_none = request.types.is_empty() && !request.all_types;
     // The record may have signals from before traces were kept.
     let since = state.traces.since();
@@ -119,7 +120,10 @@ fn from_history(
     record: &CustomerState,
     request: &PastRequest,
 ) -> Result<PastPage, ReadError> {
-    let (mut page, mut bytes, mut count, mut previous) = (new_page(record, request), 0, 0, 0);
+    let mut page = new_page(record, request);
+    let mut bytes = 0;
+    let mut count = 0;
+    let mut previous = 0;
     let mut follower = needs_messages(context, request).then(|| Follower::new(context));
     let from = request.from.max(record.complete_from());
     // To collect messages, replay from the start: an action that completes on this page may have

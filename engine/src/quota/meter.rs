@@ -140,7 +140,9 @@ impl Meters {
             let meter = self.of(&usage.workspace);
             let mut counts = meter.counts.lock();
             let is_today = counts.advance(usage.day).day == usage.day;
-            let (mut reported, mut others, mut senders) = (Used::default(), Used::default(), 0);
+            let mut reported = Used::default();
+            let mut others = Used::default();
+            let mut senders = 0;
             for one in &usage.processes {
                 let is_own = one.process == self.process;
                 let sum = if is_own { &mut reported } else { &mut others };

@@ -28,7 +28,8 @@ fn synced() -> Meters {
 fn a_day_ends_at_local_midnight_even_when_the_clocks_change() {
     let meters = synced();
     let shop = allowance(&meters, "Europe/Amsterdam");
-    let (morning, midnight) = (at("2026-03-28T23:00:00Z"), at("2026-03-29T22:00:00Z"));
+    let morning = at("2026-03-28T23:00:00Z");
+    let midnight = at("2026-03-29T22:00:00Z");
     shop.count(Daily::Moves, 3, morning);
     assert_eq!(shop.resets_at(morning), midnight);
     assert!(shop.is_exhausted(Daily::Moves, midnight.plus(Span(-1))));
@@ -64,7 +65,8 @@ fn a_restarted_node_waits_for_the_usage_and_adds_its_own() {
 #[test]
 fn a_batch_is_admitted_whole_and_paid_for_afterwards() {
     let meters = synced();
-    let (shop, now) = (allowance(&meters, "UTC"), at("2026-03-01T12:00:00Z"));
+    let shop = allowance(&meters, "UTC");
+    let now = at("2026-03-01T12:00:00Z");
     assert_eq!(shop.admit_signals(29, now), Ok(()));
     assert_eq!(shop.admit_signals(1, now), Err(Duration::from_secs(2)));
     let later = now.plus(Span::from_seconds(2));
@@ -78,7 +80,8 @@ fn busy_nodes_share_the_signal_rate() {
         let shop = allowance(meters, "UTC");
         (0..20).filter(|_| shop.admit_signals(1, now).is_ok()).count()
     };
-    let (first, second) = (synced(), synced());
+    let first = synced();
+    let second = synced();
     allowance(&first, "UTC");
     first.report(now);
     assert_eq!(admitted(&first), 10);
@@ -88,7 +91,8 @@ fn busy_nodes_share_the_signal_rate() {
 
 #[test]
 fn usage_from_the_future_blocks_nothing() {
-    let (wrong, now) = (at("2026-04-01T12:00:00Z"), at("2026-03-01T12:00:00Z"));
+    let wrong = at("2026-04-01T12:00:00Z");
+    let now = at("2026-03-01T12:00:00Z");
     let meters = synced();
     let shop = allowance(&meters, "UTC");
     shop.count(Daily::Moves, 3, wrong);

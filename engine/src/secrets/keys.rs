@@ -191,7 +191,8 @@ impl Keyring {
         };
         let damaged = "its stored value is damaged; set it again";
         let (nonce, body) = sealed[ID_BYTES..].split_first_chunk().ok_or(damaged)?;
-        let (nonce, mut body) = (Nonce::assume_unique_for_key(*nonce), body.to_vec());
+        let nonce = Nonce::assume_unique_for_key(*nonce);
+        let mut body = body.to_vec();
         let opened = key.cipher.open_in_place(nonce, binding(scope, name), &mut body);
         Ok(opened.map_err(|_| damaged)?.to_vec())
     }

@@ -162,7 +162,8 @@ impl Decision {
     pub fn decode(bytes: &Bytes) -> Result<Decision, Unreadable> {
         let message = stored::Decision::decode(bytes.clone())
             .map_err(|e| Unreadable { what: "a decision", why: e.to_string() })?;
-        let (at, occurred) = (Time(message.at), Time(message.occurred));
+        let at = Time(message.at);
+        let occurred = Time(message.occurred);
         let customer = identifier_from(need(message.customer, "the customer of a decision")?);
         let hash = crate::erasure::hash_of(&message.workspace, &customer);
         let cause = need(message.cause.and_then(|c| c.cause), "the cause of a decision")?;

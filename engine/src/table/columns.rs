@@ -27,7 +27,8 @@ pub(super) struct Columns<'a> {
 impl<'a> Columns<'a> {
     pub fn compile(columns: &'a [v1::TableColumn]) -> Result<Columns<'a>, Unreadable> {
         let mut found = Columns::default();
-        let (mut sources, mut conditions) = (Vec::new(), Vec::new());
+        let mut sources = Vec::new();
+        let mut conditions = Vec::new();
         for (index, column) in columns.iter().enumerate() {
             match &column.kind {
                 Some(Kind::Value(text)) => {

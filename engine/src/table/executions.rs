@@ -149,7 +149,8 @@ impl Executions {
         // A variable change or an exit is inconclusive: the change to the customer alone can cause
         // one.
         let mut may_have_reached = false;
-        let (mut waiting, mut ends) = (Vec::new(), None);
+        let mut waiting = Vec::new();
+        let mut ends = None;
         for event in fields(bytes) {
             let event = event?;
             let Some(what) = kind_of(event)? else {

@@ -43,7 +43,8 @@ impl States<'_> {
             return None;
         }
         let customer = &state.customer;
-        let (identifier, name) = (customer.key.name.as_str(), customer.key.value.as_str());
+        let identifier = customer.key.name.as_str();
+        let name = customer.key.value.as_str();
         let start = self.start(identifier, name, to);
         for linked in customer.owned().skip(1).filter(|_| self.with_links) {
             Row::Linked(customer_hash(self.workspace, linked)).write(to);
@@ -73,11 +74,13 @@ impl States<'_> {
             return Ok(None);
         }
         let key = field(state, 2)?.bytes;
-        let (identifier, name) = (field(key, 1)?.text()?, field(key, 2)?.text()?);
+        let identifier = field(key, 1)?.text()?;
+        let name = field(key, 2)?.text()?;
         let start = self.start(identifier, name, to);
         let mut trace: &[u8] = &[];
         let is_wanted = |name: &str| columns.attributes.iter().any(|(_, wanted)| *wanted == name);
-        let (mut attributes, mut wants_identifier) = (Vec::new(), is_wanted(identifier));
+        let mut attributes = Vec::new();
+        let mut wants_identifier = is_wanted(identifier);
         for part in fields(state) {
             let part = part?;
             match part.number {
@@ -138,7 +141,8 @@ impl States<'_> {
 
     /// Adds the group in an encoded `stored::Assignment` to the columns that ask for its split.
     fn assignment(&mut self, stored: &[u8], columns: &Columns<'_>) -> Result<(), Unreadable> {
-        let (journey, name) = (field(stored, 1)?.text()?, field(stored, 2)?.text()?);
+        let journey = field(stored, 1)?.text()?;
+        let name = field(stored, 2)?.text()?;
         for &(column, split) in &columns.splits {
             if split.journey == journey && split.split == name {
                 put_value(&mut self.values, column, field(stored, 3)?.text()?);

@@ -197,7 +197,8 @@ impl TestReplica {
     /// Asserts that two replicas return the same data.
     #[track_caller]
     pub fn is_like(&self, other: &TestReplica, n: usize) {
-        let (mine, theirs) = (self.everything(n), other.everything(n));
+        let mine = self.everything(n);
+        let theirs = other.everything(n);
         assert_eq!(mine.receipts, theirs.receipts);
         assert_eq!(mine.unmatched, theirs.unmatched);
         assert!(mine == theirs, "they differ");

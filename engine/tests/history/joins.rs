@@ -380,7 +380,8 @@ fn a_log_that_ends_before_history_is_detected() {
     source.usual();
     source.first.checkpoint();
     let last = source.first.applied();
-    let (cut, longer) = (last - 3, last + 50);
+    let cut = last - 3;
+    let longer = last + 50;
     assert_eq!(source.first.machine.beyond_log(last), Ok(None));
     assert_eq!(source.first.machine.beyond_log(longer), Ok(None));
     let TestShard { first, log, .. } = source;

@@ -68,7 +68,8 @@ pub fn send(engine: &mut Engine, name: &str) {
         engine.submit(&record.customer.key, sent);
     }
 
-    let (batch, broadcast) = (change.batch.as_mut().unwrap(), change.broadcast.as_mut().unwrap());
+    let batch = change.batch.as_mut().unwrap();
+    let broadcast = change.broadcast.as_mut().unwrap();
     batch.set_state(BatchState::Completed);
     batch.counts = Some(Default::default());
     broadcast.set_state(BroadcastState::Sent);
@@ -97,7 +98,8 @@ fn two_years_of_weekly_broadcasts_add_at_most_500_bytes_to_a_record() {
     eprintln!("104 broadcasts added {growth} bytes");
     assert!(growth <= 500, "{growth} bytes");
 
-    let (stored, timelines) = (unpack(&packed).unwrap(), engine.timelines());
+    let stored = unpack(&packed).unwrap();
+    let timelines = engine.timelines();
     for week in 1..104 {
         let id = stored[0].customer.archived(week, &journey_name(&name(week)));
         assert!(timelines.contains_key(&id.unwrap().to_string()), "{week}");

@@ -70,7 +70,8 @@ impl Engine {
         // Start a millisecond early, because a leadership dates its decisions after its first log
         // entry, and scripts must be able to decide at exactly `script::start()`.
         let clock = Arc::new(AtomicI64::new(script::start().0 - 1_000));
-        let (views, may_own) = (watch::Sender::default(), watch::Sender::new(true));
+        let views = watch::Sender::default();
+        let may_own = watch::Sender::new(true);
         let surroundings = Arc::new(Surroundings::default());
         let (host, shard) = runtime.block_on(async {
             sojourn_cluster::runtime::tick_from(Instant::now());
@@ -104,7 +105,8 @@ impl Engine {
             });
             (host, shard)
         });
-        let (records, stop) = (surroundings.records.clone(), CancellationToken::new());
+        let records = surroundings.records.clone();
+        let stop = CancellationToken::new();
         records.0.get_or_init(|| Arc::downgrade(&shard));
         runtime.spawn(shard.clone().run(stop.clone()));
         let mut engine = Engine {
@@ -129,7 +131,8 @@ impl Engine {
     /// Performs one step of a script, and returns the reply to a signal or command. A step that
     /// does not apply, such as a command without an execution, is skipped.
     pub fn perform(&mut self, step: &Step) -> Option<Reply> {
-        let (at, identity) = (self.now().0, script::identity());
+        let at = self.now().0;
+        let identity = script::identity();
         let by = By { actor: "simulation".to_owned(), reason: String::new() };
         let id = self.applied().to_string();
         match step {
@@ -216,7 +219,8 @@ impl Engine {
 
     /// Sends a signal as the API does. `history` overrides its position in an import.
     pub fn send(&self, signal: &Signal, history: Option<v1::History>) -> Reply {
-        let (mut sent, identity) = (signal_to(signal), script::identity());
+        let mut sent = signal_to(signal);
+        let identity = script::identity();
         sent.history = history.map_or(sent.history, i32::from);
         let (customer, input) = Input::signal(WORKSPACE, sent).expect("a valid signal");
         match identity.route(&signal.identifiers).expect("a usable key") {
@@ -229,7 +233,8 @@ impl Engine {
 
     /// Gives an input to the record with exactly this key.
     pub fn submit(&self, key: &Identifier, input: Input) -> Reply {
-        let (record, input) = (CustomerKey::new(WORKSPACE, key.clone()), Arc::new(input));
+        let record = CustomerKey::new(WORKSPACE, key.clone());
+        let input = Arc::new(input);
         self.run(async { self.records.ask(record, input, Instant::now()).await })
     }
 

@@ -88,7 +88,8 @@ fn a_preview_gives_the_verdict_of_a_whole_record_that_has_caught_up() {
         // runtime cannot do.
         records.retain(|r| r.pointer().is_none() && r.customer.links.linked.is_empty());
         for record in &records {
-            let (hash, now) = (record.id().hash, record.changed_at());
+            let hash = record.id().hash;
+            let now = record.changed_at();
             for audience in previewed.all().iter().map(|saved| &saved.audience) {
                 let index = audiences(&engine).with(audience.clone(), now);
                 let whole = caught_up(context, &index, hash, record, now).expect("a history");

@@ -58,11 +58,13 @@ pub fn definitions(random: &mut Random, entry: &str) -> Vec<Step> {
 /// attribute so that they are always recorded. Unless `punctual` is set, some are late or imported,
 /// and there are manual merges.
 pub fn events(random: &mut Random, punctual: bool) -> Vec<Step> {
-    let (mut steps, mut now) = (Vec::new(), script::start());
+    let mut steps = Vec::new();
+    let mut now = script::start();
     for number in 0..8 + random.below(16) {
         now = now.plus(Span::from_seconds(1 + random.pick(&[0, 0, 60, HOUR, DAY, 2 * DAY])));
         let pair = random.some(&[0, 1, 2], 2);
-        let (from, into) = (customer(pair[0]), customer(pair[1]));
+        let from = customer(pair[0]);
+        let into = customer(pair[1]);
         let mut signal = script::signal(&number.to_string(), random.pick(&KINDS), &from);
         let age = if punctual { 0 } else { random.pick(&[0, 0, 0, HOUR, 2 * DAY, 9 * DAY]) };
         signal.time = Some(now.plus(Span::from_seconds(-age)));
@@ -151,7 +153,8 @@ fn definition_timing_does_not_change_results_across_unlinks_and_broadcasts() {
         steps.push(audience("enrolled", "count(audience.enrolled, 9d) == 1"));
         for (number, step) in events(random, false).into_iter().enumerate() {
             let pair = random.some(&[0, 1, 2], 2);
-            let (from, into) = (customer(pair[0]), customer(pair[1]));
+            let from = customer(pair[0]);
+            let into = customer(pair[1]);
             steps.push(step);
             steps.extend(match random.below(24) {
                 0 => Some(Step::Broadcast(format!("news-{number}"))),
@@ -262,8 +265,10 @@ fn is_activity(signal: &Signal, text: &str, instance: Option<&String>) -> bool {
 fn idle_never_fires_for_an_active_customer() {
     let mut fired = 0;
     crate::check(interrupted, |steps| {
-        let (mut engine, mut checked) = (Engine::start(), 0);
-        let (mut texts, mut versions) = (Vec::new(), BTreeMap::new());
+        let mut engine = Engine::start();
+        let mut checked = 0;
+        let mut texts = Vec::new();
+        let mut versions = BTreeMap::new();
         for (number, step) in steps.iter().enumerate() {
             if let Step::Publish(_, text) = step {
                 texts.push(text);

@@ -270,7 +270,8 @@ pub fn audiences(random: &mut Random) -> Vec<Step> {
                 Step::Advance(now)
             }
             steps::Step::Put(number, condition) => {
-                let (name, settle) = (NAMES[number], [0, 60, 3_600][number]);
+                let name = NAMES[number];
+                let settle = [0, 60, 3_600][number];
                 let text = format!("audience: {name}\nwhen: \"{condition}\"\nsettle: {settle}s");
                 Step::SaveAudience(name, text)
             }

@@ -112,7 +112,8 @@ impl Log {
 }
 
 fn agree(steps: &[Step], seen: &mut BTreeSet<String>) -> Result<(), String> {
-    let (log, mut engine) = (RefCell::new(Log::default()), Engine::start());
+    let log = RefCell::new(Log::default());
+    let mut engine = Engine::start();
     let mut simulation = Simulation::new([], WORKSPACE);
     simulation.link_identifiers(script::identity());
     simulation.use_outbox(ContactPolicy::default());
@@ -137,7 +138,8 @@ fn agree(steps: &[Step], seen: &mut BTreeSet<String>) -> Result<(), String> {
     }
     seen.extend(simulation.notices().first().map(|_| "notice".to_owned()));
 
-    let (simulated, real) = (log.take().timelines, engine.timelines());
+    let simulated = log.take().timelines;
+    let real = engine.timelines();
     same("executions", Vec::from_iter(simulated.keys()), Vec::from_iter(real.keys()))?;
     for ((id, simulated), real) in simulated.iter().zip(real.values()) {
         for index in 0..simulated.len().max(real.len()) {
@@ -171,7 +173,8 @@ fn perform(
     engine: &mut Engine,
     seen: &mut BTreeSet<String>,
 ) -> Result<(), String> {
-    let (reply, view) = (engine.perform(step), engine.shard.view());
+    let reply = engine.perform(step);
+    let view = engine.shard.view();
     // Compiling takes much of a script's time, so both sides share the definitions.
     let catalog = view.workspace_or_empty(WORKSPACE);
     match step {

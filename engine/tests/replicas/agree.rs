@@ -12,7 +12,8 @@ use tokio::time::Instant;
 
 #[test]
 fn replicas_that_applied_the_same_entries_have_the_same_hash() {
-    let (mut owner, mut follower) = (ShardState::default(), ShardState::default());
+    let mut owner = ShardState::default();
+    let mut follower = ShardState::default();
     // An idle cutoff in the future packs every bucket.
     let always = Instant::now() + Duration::from_secs(3_600);
     for (index, decision) in (1..).zip(log(5)) {
@@ -136,7 +137,8 @@ fn replaying_the_log_does_not_duplicate_stored_history() {
 #[test]
 fn a_flood_of_new_customers_is_packed_sooner_than_customers_who_return() {
     let mut owners: Vec<Owner> = (0..NEW_MAX + 20).map(Owner::new).collect();
-    let (mut state, mut index) = (ShardState::default(), 0);
+    let mut state = ShardState::default();
+    let mut index = 0;
     let never = idle_before(Instant::now());
     for (kind, awake) in [(WAY[0], NEW_MAX), (WAY[1], NEW_MAX + 20)] {
         for owner in &mut owners {

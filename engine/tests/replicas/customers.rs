@@ -51,7 +51,8 @@ fn seen(known: &CustomerState) -> [u64; 4] {
 fn a_decision_changes_only_its_own_unquarantined_executions() {
     for quarantined in [None, Some(0), Some(1), Some(2), Some(3)] {
         let mut owner = Owner::new(1);
-        let (hash, key) = (owner.hash(), owner.customer.key.clone());
+        let hash = owner.hash();
+        let key = owner.customer.key.clone();
         let mut begun = owner.decide(WAY[0]);
         let started = begun.parts[0].events.clone();
         begun.parts = FOUR.map(|which| part_of(&started, which)).into();
@@ -104,7 +105,8 @@ fn a_decision_changes_only_its_own_unquarantined_executions() {
 
 #[test]
 fn customers_of_one_hash_are_distinguished_by_key_and_workspace() {
-    let (mut one, mut two) = (Owner::new(1), Owner::new(2));
+    let mut one = Owner::new(1);
+    let mut two = Owner::new(2);
     let hash = one.hash();
     let first = one.decide(WAY[0]);
     let second = Decision { hash, ..two.decide(WAY[0]) };
@@ -135,7 +137,8 @@ fn a_decision_id_is_formatted_as_four_numbers() {
 }
 
 fn held_and_resumed() -> (EventKind, EventKind) {
-    let (actor, reason) = ("ann".to_owned(), "a test".to_owned());
+    let actor = "ann".to_owned();
+    let reason = "a test".to_owned();
     let held = EventKind::Held { actor: actor.clone(), reason: reason.clone() };
     (held, EventKind::Resumed { actor, reason })
 }

@@ -125,7 +125,8 @@ impl SuppressionFile {
             &Vec::from_iter(addresses.iter().copied().chain(topic)),
             &options.consent,
         );
-        let (mut has_phones, mut too_wide) = (addresses.len() > 1, None);
+        let mut has_phones = addresses.len() > 1;
+        let mut too_wide = None;
         let reason_column = headings.iter().position(|heading| squash(heading).ends_with("reason"));
         let mut has_reasons = !matches!(
             options.reason,

@@ -20,7 +20,8 @@ const EMAIL: &str = "email";
 /// # Errors
 /// The file cannot be read, or it is unclear which column to read or what its identifier is called.
 pub fn read_identifiers(request: &ReadErasureListRequest) -> Result<ErasureList, String> {
-    let (heading, name) = (request.column.as_str(), request.identifier.as_str());
+    let heading = request.column.as_str();
+    let name = request.identifier.as_str();
     if !name.is_empty() {
         Identifier::new(name, "0")?;
     }

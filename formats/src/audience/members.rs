@@ -272,13 +272,16 @@ impl<'a> Converter<'a> {
         if !self.file.is_import()
             && let Some(index) = self.opt_out(verdict)
         {
-            let (heading, cell) = (self.table.heading(index), shortened(row.cell(index)));
+            let heading = self.table.heading(index);
+            let cell = shortened(row.cell(index));
             return Err(format!("must not be contacted: {heading} is {cell}"));
         }
         let mut identifiers = Vec::new();
-        let (mut attributes, mut data) = (Vec::new(), Vec::new());
+        let mut attributes = Vec::new();
+        let mut data = Vec::new();
         for field in &self.fields {
-            let (role, mut cell) = (field.column.role(), row.cell(field.index));
+            let role = field.column.role();
+            let mut cell = row.cell(field.index);
             let wrong = |why: String| format!("{}: {why}", field.column.heading);
             if self.table.is_workbook {
                 cell = cells::workbook_value(cell).map_err(|why| wrong(why.to_owned()))?;
@@ -306,7 +309,8 @@ impl<'a> Converter<'a> {
         let object = |entries: Vec<String>| {
             if entries.is_empty() { String::new() } else { format!("{{{}}}", entries.join(",")) }
         };
-        let (attributes, data) = (object(attributes), object(data));
+        let attributes = object(attributes);
+        let data = object(data);
         if attributes.len() + data.len() > SIGNAL_DATA_BYTES {
             return Err("the row has more than 256 KiB".to_owned());
         }

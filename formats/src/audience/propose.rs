@@ -147,7 +147,8 @@ fn format(file: &AudienceFile, column: usize, name: &str, known_kind: &str) -> C
 
 /// Warns of a column that is imported as text although it looks like numbers or dates, which conditions cannot compare.
 pub(super) fn text_warning(file: &AudienceFile, column: usize) -> Option<String> {
-    let (heading, profile) = (file.table.heading(column), &file.profiles[column]);
+    let heading = file.table.heading(column);
+    let profile = &file.profiles[column];
     if profile.is_mostly_numbers() {
         let odd = shortened(profile.misfit(file.decimal_comma(column))?);
         return (!is_code(&snake_case(&heading))).then(|| {
@@ -163,7 +164,8 @@ pub(super) fn text_warning(file: &AudienceFile, column: usize) -> Option<String>
 
 /// Warns of a column whose heading promises dates, but whose values are something else, such as a spreadsheet's serial numbers.
 pub(super) fn date_warning(file: &AudienceFile, column: usize) -> Option<String> {
-    let (heading, profile) = (file.table.heading(column), &file.profiles[column]);
+    let heading = file.table.heading(column);
+    let profile = &file.profiles[column];
     // A year, a month or a day alone has at most four digits.
     let value = profile
         .samples

@@ -82,7 +82,8 @@ impl Table {
         let separator = list.rows.separator();
         let early: Vec<Row> = list.rows.take(PREAMBLE).collect::<Result<_, _>>()?;
         let index = separator.map_or(Some(0), |_| first_row(&early)).ok_or("it is empty")?;
-        let (first, notes) = (&early[index], Notes::default());
+        let first = &early[index];
+        let notes = Notes::default();
         let has_header = separator.is_none() || !(has_address(first) || is_data(&first.cells));
         let headings = if has_header {
             Vec::from_iter(

@@ -44,7 +44,8 @@ impl ConsentAnswers {
         for answer in answers.iter().rev() {
             let folded = fold(answer);
             let (subject, meaning) = folded.rsplit_once('=').unwrap_or_default();
-            let (subject, meaning) = (subject.trim().to_owned(), meaning.trim());
+            let subject = subject.trim().to_owned();
+            let meaning = meaning.trim();
             let of_column = COLUMN_MEANINGS.iter().find(|(name, _)| *name == meaning);
             let of_value = VALUE_MEANINGS.iter().find(|(name, _)| *name == meaning);
             match (of_column, of_value) {

@@ -68,7 +68,8 @@ impl Column {
     /// `role` replaces what the heading says, for a column that has another use.
     pub fn new(name: &str, role: Option<Kind>, file: FileKind, answers: &ConsentAnswers) -> Column {
         let (kind, channel) = classify(name, file);
-        let (answer, explained) = (answers.column(name), answers.values(name));
+        let answer = answers.column(name);
+        let explained = answers.values(name);
         let kind = match (answer, role.unwrap_or(kind)) {
             (Some((Kind::OptOut(_), _)), detected @ Kind::OptOut(_)) => detected,
             (Some((kind, _)), _) => kind,

@@ -159,7 +159,8 @@ impl Terms {
     fn of(heading: &str) -> Terms {
         let spelled = fold(&snake_case(&start_of(heading).replace("No.", "number ")));
         let words = Vec::from_iter(spelled.split('_').filter(|word| !word.is_empty()));
-        let (mut rest, mut found) = (&words[..], Vec::new());
+        let mut rest = &words[..];
+        let mut found = Vec::new();
         while let Some(word) = rest.first() {
             let mut lengths = (1..=rest.len().min(TERM_WORDS)).rev();
             let phrase = lengths.find_map(|n| Some((n, *TERMS.get(rest[..n].concat().as_str())?)));
@@ -242,7 +243,8 @@ impl Terms {
     /// Classifies a heading that has an explicit word such as "consent" or "unsubscribed".
     fn stated(&self) -> Kind {
         use Term::*;
-        let (is_out, is_in) = (self.any(&[Unsubscribe, OptOut]), self.any(&[OptIn, Subscribed]));
+        let is_out = self.any(&[Unsubscribe, OptOut]);
+        let is_in = self.any(&[OptIn, Subscribed]);
         // An unknown word can reverse an opt-in, as in "Email consent missing".
         let has_other_subject =
             self.any(&[Unknown]) && (is_in || !(self.names_messages() || self.any(&[Unsubscribe])));

@@ -20,7 +20,8 @@ pub(super) struct Level {
 /// Parses `each`, and declares its names for the expressions that are parsed afterwards.
 pub(super) fn parse(entry: &Entry<'_>) -> Result<Vec<Level>, String> {
     if !entry.is_map() {
-        let (name, values) = (ITEM.to_owned(), entry.expressions(None)?);
+        let name = ITEM.to_owned();
+        let values = entry.expressions(None)?;
         return Ok(vec![Level { name, values }]);
     }
     let entries = entry.entries()?;
@@ -31,7 +32,8 @@ pub(super) fn parse(entry: &Entry<'_>) -> Result<Vec<Level>, String> {
     }
     let mut levels = Vec::new();
     for (key, node) in entries {
-        let (name, level) = (key.name.clone(), entry.child(&key.name, node));
+        let name = key.name.clone();
+        let level = entry.child(&key.name, node);
         let is_name = name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_')
             && Expression::parse(&name).is_ok_and(|e| e.roots().contains(name.as_str()));
         if !is_name || REQUEST_NAMES.contains(&name.as_str()) {

@@ -185,7 +185,8 @@ impl Definition {
         let body = &scope.0[0];
         let mut items = Items::new(!self.each.is_empty());
         items.follows_addresses = self.suppress.iter().any(|r| r.channel == Some("email"));
-        let (budget, signal_budget) = (Budget::new(), Budget::new());
+        let budget = Budget::new();
+        let signal_budget = Budget::new();
         let request = Reader { budget: Some(&budget), ..scope.reader(REQUEST_BUDGET, None) };
         each::walk(&self.each, &request, body, &mut |reader, item| {
             let reader = match (reader, budget.take_exceeded()) {
@@ -197,7 +198,8 @@ impl Definition {
             let undecided = budget.take_exceeded();
             let is_ignored = matches!(selected, Err(Skip::Ignored(_)));
             // The signal has its own budget, so that an expensive mapping cannot prevent opt-outs from being read.
-            let (signal, id) = (reader.within(&signal_budget), items.fallback_id(request_id));
+            let signal = reader.within(&signal_budget);
+            let id = items.fallback_id(request_id);
             let mut event = selected.and_then(|()| self.event(name, &signal, item, id));
             let mut opt_outs =
                 if is_ignored { Vec::new() } else { Vec::from_iter(self.own_opt_out(reader)) };
@@ -368,7 +370,8 @@ impl Definition {
     /// The identifiers that can be read, even if others cannot.
     fn readable_identifiers(&self, reader: &Reader<'_>) -> Vec<v1::Identifier> {
         let each = self.customer.iter().filter_map(|(name, choice)| {
-            let (name, value) = (name.clone(), reader.text("customer", choice).ok()??);
+            let name = name.clone();
+            let value = reader.text("customer", choice).ok()??;
             Some(v1::Identifier { name, value })
         });
         each.collect()
@@ -427,7 +430,8 @@ impl Definition {
             let known = Reason::ALL.map(Reason::name).join(", ");
             format!("suppress.reason: expected {known}, {SUBSCRIBED} (in a list of rules) or null, found {word:?}")
         })?;
-        let (key, identifiers) = ("suppress.address", self.readable_identifiers(reader));
+        let key = "suppress.address";
+        let identifiers = self.readable_identifiers(reader);
         let address = if rule.channel.is_some() && !identifiers.is_empty() {
             reader.text(key, &rule.address).ok().flatten()
         } else {

@@ -95,7 +95,8 @@ pub(super) fn multipart(body: &[u8], content_type: &str) -> Result<Fields, Unrea
             let found = headers.find(|(key, _)| key.eq_ignore_ascii_case(name));
             found.map_or("", |(_, value)| value.trim())
         };
-        let (disposition, media) = (header("content-disposition"), header("content-type"));
+        let disposition = header("content-disposition");
+        let media = header("content-type");
         let name = parameter(disposition, "name").ok_or_else(|| malformed("a part has no name"))?;
         let value = match parameter(disposition, "filename") {
             Some(file) => json!({ "filename": file, "content_type": media, "size": content.len() }),

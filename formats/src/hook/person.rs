@@ -50,7 +50,8 @@ pub(super) struct Rule {
 impl Rule {
     pub fn parse(entry: &Entry<'_>, customer: &[(String, Choice)]) -> Result<Rule, String> {
         entry.only(&["identifier", "same", "duplicates", "email", "copied", "as_of", "lead"])?;
-        let (named, item) = (entry.required("identifier")?, Some(ITEM));
+        let named = entry.required("identifier")?;
+        let item = Some(ITEM);
         let identifier = named.text()?;
         if ADDRESSES.contains(&identifier.as_str())
             || customer.iter().all(|(name, _)| *name != identifier)

@@ -87,7 +87,8 @@ fn opt_out(hook: &v1::Hook, body: &RawValue) -> Option<OptOut> {
         return None;
     }
     let identifiers = hook.customer.iter().filter_map(|i| {
-        let (name, value) = (i.name.clone(), text(body, &i.value, "an identifier").ok()?);
+        let name = i.name.clone();
+        let value = text(body, &i.value, "an identifier").ok()?;
         Some(v1::Identifier { name, value })
     });
     OptOut::in_signal(identifiers.collect(), time(hook, body, &hook.time_at).ok())

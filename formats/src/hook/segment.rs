@@ -351,7 +351,8 @@ impl Mapper<'_> {
             }
         }
         let identifiers = found.into_iter().filter_map(|(name, value)| {
-            let (name, value) = (name.to_owned(), value?);
+            let name = name.to_owned();
+            let value = value?;
             Some(v1::Identifier { name, value })
         });
         Ok(identifiers.collect())
@@ -363,7 +364,8 @@ impl Mapper<'_> {
         // Put consent traits first, so that the attribute limits never drop an opt-out.
         traits.sort_by_key(|(name, _)| !affects_consent(name));
         let mut attributes = Object::new();
-        let (mut forbidden, mut too_large) = (Vec::new(), Vec::new());
+        let mut forbidden = Vec::new();
+        let mut too_large = Vec::new();
         let mut bytes = 2;
         for (name, value) in traits {
             let size = Value::from(name.as_str()).to_string().len() + value.to_string().len() + 2;

@@ -91,7 +91,8 @@ impl Fields {
             }
             Fields::Others(names) => {
                 for attribute in &event.attributes {
-                    let (name, value) = (&attribute.key, &attribute.value);
+                    let name = &attribute.key;
+                    let value = &attribute.value;
                     if names.contains(name) {
                         continue;
                     }

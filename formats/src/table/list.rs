@@ -112,7 +112,8 @@ impl Input {
     }
 
     fn text(&self) -> Result<Opened, String> {
-        let (source, size) = (self.source.clone(), self.source.size());
+        let source = self.source.clone();
+        let size = self.source.size();
         let opened = open::from_seekable(source, size, self.encoding, &self.options);
         let mut opened = opened.map_err(|error| self.advice(&error.to_string()))?;
         if self.text_bytes.is_some() {

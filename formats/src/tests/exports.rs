@@ -181,7 +181,8 @@ fn ids_written_as_floating_point_change_only_on_request() {
         let row = open("a.csv", text, &toml).next_row().unwrap().unwrap();
         row.signal.unwrap().wire
     };
-    let (plain, number) = ("customer = ['user=user']", "customer = ['user=user:number']");
+    let plain = "customer = ['user=user']";
+    let number = "customer = ['user=user:number']";
     assert_eq!(first("1001.0", number), first("1001", plain));
     // The ID that release 0.2.0 derives.
     assert_eq!(first("1001.0", plain).id, "row-b4b7116e61b231c9314da144");

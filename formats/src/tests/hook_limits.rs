@@ -170,7 +170,8 @@ fn an_index_changes_no_result_and_a_batch_has_one_budget() {
     }
 
     let (body, batch) = (value(json!(vec![0; 1_001])), Batch::new(&["body"], 6_000));
-    let (all, bindings) = ("body.all(x, x == 0)", [("body", &body)]);
+    let all = "body.all(x, x == 0)";
+    let bindings = [("body", &body)];
     let all = Expression::parse(all).unwrap();
     assert!(all.eval_with(&base, &bindings).is_err());
     let holds = Ok(Ok(value(json!(true))));

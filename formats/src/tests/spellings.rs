@@ -200,7 +200,8 @@ fn columns_of_numbers_are_numbers_and_never_others() {
         let csv = csv.replacen(',', &separator.to_string(), 8);
         read_all(csv, Format::Csv, &mapping).remove(0)
     };
-    let (point, comma) = (Some(false), Some(true));
+    let point = Some(false);
+    let comma = Some(true);
     for (cell, decimals, expected) in [
         ("20000", None, "20000"),
         ("-007.50", None, "-7.50"),

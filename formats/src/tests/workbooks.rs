@@ -34,7 +34,8 @@ fn edited(bytes: Vec<u8>, from: &str, to: &str) -> Vec<u8> {
     let mut copy = zip::ZipWriter::new(Cursor::new(Vec::new()));
     let mut is_found = false;
     for index in 0..archive.len() {
-        let (mut part, mut text) = (archive.by_index(index).unwrap(), String::new());
+        let mut part = archive.by_index(index).unwrap();
+        let mut text = String::new();
         part.read_to_string(&mut text).unwrap();
         is_found |= text.contains(from);
         let name = String::from_utf8_lossy(part.name_raw()).into_owned();

@@ -64,7 +64,8 @@ impl MergedCells {
             };
             let last = if spreads { end.1 as usize } else { first };
             next_free = self.has_heading.len().min(last + 1);
-            let (text, mut columns) = (Rc::<str>::from(text.as_str()), 0);
+            let text = Rc::<str>::from(text.as_str());
+            let mut columns = 0;
             for column in (first..next_free).filter(has_heading) {
                 self.current.insert(column, (end.0, text.clone()));
                 columns += 1;

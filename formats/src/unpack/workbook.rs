@@ -103,7 +103,9 @@ impl Sheet {
         let cells = self.workbook.worksheet_cells_reader(&self.name);
         let mut cells = cells.map_err(|e| damaged(WHAT, e))?;
         let mut row: Vec<String> = Vec::new();
-        let (mut current, mut width, mut bytes) = (0, 0, 0);
+        let mut current = 0;
+        let mut width = 0;
+        let mut bytes = 0;
         let mut write = |out: &mut dyn Write, number, row: &mut Vec<String>| {
             // Lookups are often copied down beyond the data, where they yield nothing but errors.
             if row.iter().all(|cell| cell.is_empty() || cells::is_error(cell)) {
@@ -168,7 +170,8 @@ impl Sheet {
     /// Finds the columns whose formula results are all a placeholder 0. XlsxWriter saves 0 for a formula that it was given
     /// no result for, and marks the workbook for recalculation.
     fn uncalculated_columns(&mut self) -> io::Result<BTreeSet<u32>> {
-        let (mut zeros, mut results) = (BTreeSet::new(), BTreeSet::new());
+        let mut zeros = BTreeSet::new();
+        let mut results = BTreeSet::new();
         if !(self.survey.has_formulas && self.survey.needs_recalculation) {
             return Ok(zeros);
         }

@@ -154,7 +154,9 @@ impl Estimate {
     fn add_part(&mut self, name: &str, part: impl Read, limit: &Limit) -> io::Result<()> {
         const CHECK_EVERY_BYTES: u64 = 64 << 10;
         let mut xml = quick_xml::Reader::from_reader(BufReader::new(part).take(VALUE_BYTES));
-        let (mut buffer, mut depth, mut checked) = (Vec::new(), 0_usize, 0);
+        let mut buffer = Vec::new();
+        let mut depth = 0_usize;
+        let mut checked = 0;
         // The depth of the outermost element whose content is collected into one value.
         let mut value_depth = None;
         // Whether this part has shared strings or defined names, whose text calamine keeps in memory.
@@ -283,7 +285,8 @@ impl Estimate {
 
     /// Notes where a relationship leads, if that is a workbook or a sheet of any kind.
     fn note_target(&mut self, tag: &BytesStart<'_>) -> io::Result<()> {
-        let (mut is_loaded, mut names) = (false, Vec::new());
+        let mut is_loaded = false;
+        let mut names = Vec::new();
         for attribute in tag.attributes().with_checks(false) {
             let attribute = attribute.map_err(|e| damaged(WHAT, e))?;
             let value: &str = &attribute.value;

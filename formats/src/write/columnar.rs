@@ -59,7 +59,8 @@ impl<W: Write + Send> Parquet<W> {
         let (fields, buffers): (Vec<_>, Vec<_>) = fields?.into_iter().unzip();
         let schema = Type::group_type_builder("schema").with_fields(fields);
         let properties = WriterProperties::builder().set_compression(Compression::SNAPPY);
-        let (schema, properties) = (Arc::new(schema.build()?), Arc::new(properties.build()));
+        let schema = Arc::new(schema.build()?);
+        let properties = Arc::new(properties.build());
         Ok(Parquet { file: SerializedFileWriter::new(out, schema, properties)?, buffers, bytes: 0 })
     }
 

@@ -155,7 +155,8 @@ impl Customer {
                 }
                 _ => {
                     self.attributes.remove(name);
-                    let (occurred, since) = (at, Some(at));
+                    let occurred = at;
+                    let since = Some(at);
                     let latest = Latest { value, occurred, since };
                     self.links.latest.insert(name.to_owned(), latest);
                 }

@@ -344,7 +344,8 @@ impl ContactPolicy {
             let until = if due > now { due } else { now.plus(RECHECK) };
             (until, "an earlier message has been postponed".to_owned())
         });
-        let (mut skip, mut is_postponed) = (None, wait.is_some());
+        let mut skip = None;
+        let mut is_postponed = wait.is_some();
         for cap in self.caps.iter().filter(|cap| has(&cap.of, what)) {
             let counted = sent.iter().filter(|(kind, _)| has(&cap.of, kind));
             let mut expiries: Vec<Time> = counted.map(|(_, at)| at.plus(cap.within)).collect();
@@ -482,7 +483,8 @@ quiet:
     fn a_cap_postpones_only_the_newest_messages() {
         let text = "caps: [{ of: email, at_most: 1, within: 2d, postpone: true }]";
         let policy = ContactPolicy::read(text).expect("a policy");
-        let (now, most) = (at("2026-01-10T12:00:00Z"), limits::POSTPONED_MESSAGES);
+        let now = at("2026-01-10T12:00:00Z");
+        let most = limits::POSTPONED_MESSAGES;
         let sent = [(EMAIL.to_owned(), now)];
         let with = |sent, newer| {
             let position = Position { newer, ..Position::default() };

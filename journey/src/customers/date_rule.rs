@@ -278,7 +278,8 @@ impl Calendar<'_> {
     }
 
     fn occurrence(&self, count: i64) -> Option<Occurrence> {
-        let (rule, start) = (self.rule, self.date.local);
+        let rule = self.rule;
+        let start = self.date.local;
         let day = match rule.every {
             Some(every) => every.after(start.date(), count)?,
             None => start.date(),

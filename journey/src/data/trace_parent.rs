@@ -39,7 +39,8 @@ impl TraceParent {
         }
         let mut fields = text.trim_matches([' ', '\t']).split('-');
         let [version] = hex(fields.next()?)?;
-        let (trace, parent) = (hex(fields.next()?)?, hex(fields.next()?)?);
+        let trace = hex(fields.next()?)?;
+        let parent = hex(fields.next()?)?;
         let [flags] = hex(fields.next()?)?;
         let flags = match version {
             0 if fields.next().is_none() => flags,
@@ -64,7 +65,8 @@ mod tests {
 
     #[test]
     fn values_are_read_as_the_specification_says() {
-        let (trace, parent) = ("0af7651916cd43dd8448eb211c80319c", "00f067aa0ba902b7");
+        let trace = "0af7651916cd43dd8448eb211c80319c";
+        let parent = "00f067aa0ba902b7";
         let fill = |text: &str| text.replace('T', trace).replace('P', parent);
         for (text, expected) in [
             ("00-T-P-01", Some("00-T-P-01")),

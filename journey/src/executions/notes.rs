@@ -105,7 +105,9 @@ impl Progress {
 
     /// Wraps this progress for a migration that moves its trigger or reminder to another place.
     pub(crate) fn moved(&self, from: &str, to: &str) -> MovedNote {
-        let (from, to, value) = (from.to_owned(), to.to_owned(), self.encode());
+        let from = from.to_owned();
+        let to = to.to_owned();
+        let value = self.encode();
         MovedNote { from, to, value }
     }
 

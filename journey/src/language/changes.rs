@@ -59,7 +59,8 @@ pub fn changes(old: Option<&Compiled>, new: &Compiled) -> Changes {
         let before = old.and_then(|old| Some((old, old.stages.get(find(old, &stage.name)?)?)));
         let mut changes = Vec::new();
         if let Some((old, before)) = before {
-            let (before, after) = (parts::stage(old, before), parts::stage(new, stage));
+            let before = parts::stage(old, before);
+            let after = parts::stage(new, stage);
             for (before, after) in before.iter().zip(&after) {
                 compare(before, after, &mut changes);
             }

@@ -61,7 +61,8 @@ impl Outline {
             "previous_stage_title" => execution.previous_stage().map(title),
             "application" => self.stages.get(stage).map(|s| s.1.clone()),
             "url" => {
-                let (console, workspace) = (&self.console_url, &self.workspace);
+                let console = &self.console_url;
+                let workspace = &self.workspace;
                 let id = execution.id(workspace);
                 Some(format!("{console}/w/{workspace}/executions/{id}"))
             }

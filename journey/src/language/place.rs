@@ -56,7 +56,9 @@ pub enum Item<'a> {
 impl<'a> Part<'a> {
     /// The place of this part within `stage`, or at journey level if `stage` is `None`.
     pub fn of(self, stage: impl Into<Option<&'a str>>) -> Place<'a> {
-        let (stage, part, item) = (stage.into(), self, None);
+        let stage = stage.into();
+        let part = self;
+        let item = None;
         Place { stage, part, item }
     }
 

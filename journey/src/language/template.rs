@@ -342,7 +342,8 @@ fn join(fragments: &[Fragment]) -> Result<String, Miss> {
 }
 
 fn check_sizes(fragments: &[Fragment]) -> Result<(), String> {
-    let (mut markup, mut values) = (0, 0);
+    let mut markup = 0;
+    let mut values = 0;
     for fragment in fragments {
         match fragment {
             Fragment::Text(text) => markup += text.len(),
@@ -380,7 +381,9 @@ pub fn escape_html(text: &str) -> String {
 /// Finds the `}}` that closes an expression, skipping strings and the expression's own braces.
 pub(crate) fn closing(inner: &str) -> Option<usize> {
     let bytes = inner.as_bytes();
-    let (mut i, mut depth, mut quote) = (0, 0usize, None);
+    let mut i = 0;
+    let mut depth = 0usize;
+    let mut quote = None;
     while i < bytes.len() {
         match (quote, bytes[i]) {
             (Some(_), b'\\') => i += 1,

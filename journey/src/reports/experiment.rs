@@ -171,7 +171,8 @@ fn compare(split: &Split, counts: &SplitTally) -> Vec<GroupResult> {
     let base = split.baseline().map(|group| counts_of(counts, group));
     let comparisons = split.open_groups().count().saturating_sub(1);
     let result = |group: &Group| {
-        let (own, baseline) = (counts_of(counts, group), is_baseline(split, group));
+        let own = counts_of(counts, group);
+        let baseline = is_baseline(split, group);
         let base = base.filter(|base| !baseline && base.customers > 0 && own.customers > 0);
         GroupResult {
             name: group.name.clone(),

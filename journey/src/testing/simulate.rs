@@ -166,7 +166,8 @@ impl<'w> Simulation<'w> {
     /// duplicate. Returns `None` if the signal has no usable identifier.
     fn route(&mut self, signal: &Signal) -> Option<SignalOutcome> {
         let route = self.identity().map(|s| s.route(&signal.identifiers));
-        let (mut key, mut conflicts) = (signal.identifiers.first()?.clone(), None);
+        let mut key = signal.identifiers.first()?.clone();
+        let mut conflicts = None;
         if let Some(route) = route.transpose().ok()?.flatten() {
             let mut way = vec![&route.first];
             way.extend(self.chain(route.identifiers.first()?));
@@ -257,7 +258,8 @@ impl<'w> Simulation<'w> {
             self.queue.extend(due.map(|due| (due, key.clone())));
             return;
         }
-        let (id, at) = (key.id(&self.workspace), self.now());
+        let id = key.id(&self.workspace);
+        let at = self.now();
         self.troubles.push(format!(
             "execution {id} of journey `{}`: {FIRED_AT_ONCE} timers fired at {at} and more are due (last {}), so it is no \
              longer simulated",

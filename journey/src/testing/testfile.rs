@@ -207,7 +207,8 @@ struct Noted {
 impl<'c> TestRun<'c> {
     /// Sets up a test's simulation, ready for the first step.
     fn begin(test: &Spanned<Test>, text: &'c str, setting: &'c Setting) -> Result<Self, Problem> {
-        let (line, column) = (test.referenced.line(), test.referenced.column());
+        let line = test.referenced.line();
+        let column = test.referenced.column();
         let here = |message: String| problem(line, column, message);
         let start = time(test.value.start.as_deref().unwrap_or(DEFAULT_START)).map_err(here)?;
         let compiled = setting.version(test.value.version.as_deref()).map_err(here)?;
@@ -280,7 +281,8 @@ impl<'c> TestRun<'c> {
         let mut running = TestRun::begin(test, text, setting)?;
         let mut failures = Vec::new();
         for (number, step) in test.value.steps.iter().enumerate() {
-            let (line, column) = (step.referenced.line(), step.referenced.column());
+            let line = step.referenced.line();
+            let column = step.referenced.column();
             let from = running.simulation.actions().len();
             let mut did =
                 running.step(&step.value).map_err(|message| problem(line, column, message))?;

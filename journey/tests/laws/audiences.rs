@@ -20,7 +20,8 @@ use steps::{AUDIENCES, CUSTOMERS, Step};
 /// Checks a property on one random list of steps per seed. A failing list is shrunk before it is
 /// reported.
 fn check(law: impl Fn(&[Step], u64) -> Checked) {
-    let (mut tried, mut applied) = (0, 0);
+    let mut tried = 0;
+    let mut applied = 0;
     for seed in seeds() {
         let mut steps = steps::generate(&mut Random(seed));
         let Ok(applies) = law(&steps, seed) else {
@@ -58,7 +59,8 @@ fn perform(run: &mut Run, step: &Step) {
 fn compare(run: &Run) -> Checked {
     let mut members: BTreeMap<String, u64> = BTreeMap::new();
     for (customer, audience) in pairs() {
-        let (name, found) = (NAMES[audience], run.is_member(customer, audience));
+        let name = NAMES[audience];
+        let found = run.is_member(customer, audience);
         if run.expected(customer, audience, run.now()) == Some(!found) {
             return Err(format!("customer {customer} in {name}: found {found}"));
         }
@@ -78,7 +80,8 @@ fn compare(run: &Run) -> Checked {
 #[test]
 fn membership_equals_the_condition_and_counts_equal_the_members() {
     check(|steps, _| {
-        let (mut run, mut had_members) = (Run::new(), false);
+        let mut run = Run::new();
+        let mut had_members = false;
         for step in steps {
             perform(&mut run, step);
             had_members |= compare(&run)?;
@@ -90,7 +93,8 @@ fn membership_equals_the_condition_and_counts_equal_the_members() {
 #[test]
 fn membership_changes_by_itself_exactly_at_the_stored_time() {
     check(|steps, _| {
-        let (mut run, mut was_due) = (Run::new(), false);
+        let mut run = Run::new();
+        let mut was_due = false;
         for step in steps {
             perform(&mut run, step);
             let now = run.now();
@@ -145,7 +149,8 @@ fn is_quiet(step: &Step) -> bool {
 #[test]
 fn a_quiet_change_starts_and_moves_nothing() {
     check(|steps, _| {
-        let (mut run, mut changed) = (Run::new(), false);
+        let mut run = Run::new();
+        let mut changed = false;
         let members = |run: &Run| Vec::from_iter(pairs().map(|(c, a)| run.is_member(c, a)));
         let is_pending = |run: &Run, c, a| run.entry(c, a).is_some_and(|e| e.is_pending());
         let executions = |run: &Run| {
@@ -195,7 +200,8 @@ impl Told {
             return Ok(());
         };
         let audience = NAMES.iter().position(|n| *n == name).expect("an audience");
-        let (customer, id) = (Run::number_of(&notice.customer), &notice.signal.id);
+        let customer = Run::number_of(&notice.customer);
+        let id = &notice.signal.id;
         let settled = notice.at.plus(Span::from_seconds(-SETTLE[audience]));
         if self.member[customer][audience] == joined {
             return Err(format!("{id} tells customer {customer} nothing new"));
@@ -216,10 +222,12 @@ impl Told {
 #[test]
 fn notices_alternate_and_every_lasting_change_is_announced_once() {
     check(|steps, _| {
-        let (mut run, mut told) = (Run::new(), Told::default());
+        let mut run = Run::new();
+        let mut told = Told::default();
         for step in steps {
             let before = Vec::from_iter(pairs().map(|(c, a)| (c, a, run.is_member(c, a))));
-            let (people, heard) = (run.people.clone(), run.simulation.notices().len());
+            let people = run.people.clone();
+            let heard = run.simulation.notices().len();
             perform(&mut run, step);
             let has_merged = |c: usize| people[c].others != run.people[c].others;
             let is_merge = (0..CUSTOMERS).any(has_merged);
@@ -293,8 +301,8 @@ fn no_ceiling_is_exceeded_and_no_date_fires_twice() {
                 }
             }
         }
-        let (started, entries) =
-            (run.simulation.executions().count(), daily.values().sum::<usize>());
+        let started = run.simulation.executions().count();
+        let entries = daily.values().sum::<usize>();
         if started != entries {
             return Err(format!(
                 "{started} executions, but {entries} entries by notices and dates"

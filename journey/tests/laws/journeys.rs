@@ -144,7 +144,8 @@ impl Journey {
             let [a, b] = targets.map(|to| disguise.name(to));
             keys.push(format!("split: {{ name: e{number}, groups: [{{ group: a, share: 50, to: {a} }}, {{ group: b, share: 50, to: {b} }}] }}"));
         } else {
-            let (mut repeats, mut ways) = (Vec::new(), Vec::new());
+            let mut repeats = Vec::new();
+            let mut ways = Vec::new();
             if disguise.padded {
                 let to = if disguise.keeps_routes { number } else { 0 };
                 let target = disguise.name(to);
@@ -240,7 +241,8 @@ impl Generator<'_> {
                 ));
             }
             if timers && patterns && self.random.one_in(4) {
-                let (every, email) = (self.random.pick(&[3, 7]), self.email(" {{ round }}"));
+                let every = self.random.pick(&[3, 7]);
+                let email = self.email(" {{ round }}");
                 stage.repeat = Some(format!("{{ every: {every}h, at_most: 4, do: [{email}] }}"));
             }
             stage.ways = (0..1 + self.random.below(3)).map(|_| self.way(number)).collect();

@@ -34,7 +34,8 @@ fn seeds() -> std::ops::Range<u64> {
 
 /// Checks a property on one generated scenario per seed.
 fn check(generate: impl Fn(&mut Random) -> Scenario, law: impl Fn(&Scenario) -> Checked) {
-    let (mut tried, mut applied) = (0, 0);
+    let mut tried = 0;
+    let mut applied = 0;
     for seed in seeds() {
         let scenario = generate(&mut Random(seed));
         let Ok(applies) = law(&scenario) else {

@@ -170,7 +170,8 @@ fn every_assignment_is_credited_if_the_person_reaches_the_goal() {
             journey.goal = random.one_in(2).then_some((journey.stages.len(), window));
             journey.stages.push(Stage { end: Some("converted"), ..Stage::default() });
             journey.shortcut = true;
-            let (payer, target) = (random.pick(&["a", "b"]), random.pick(&["a", "b"]));
+            let payer = random.pick(&["a", "b"]);
+            let target = random.pick(&["a", "b"]);
             scenario.push(random, payer, Operation::Signal(Row::plain(PAID)));
             // The payer may begin another purchase before the merge.
             if random.one_in(3) {

@@ -20,7 +20,8 @@ fn no_message_is_sent_during_a_hold_or_twice_or_out_of_order() {
         |scenario| {
             let world = World::run(scenario);
             let log = world.log.borrow();
-            let (mut seen, mut latest) = (BTreeSet::new(), BTreeMap::new());
+            let mut seen = BTreeSet::new();
+            let mut latest = BTreeMap::new();
             for message in world.simulation.messages().iter().filter(|m| m.withdrawn.is_none()) {
                 let events = log
                     .events
@@ -96,8 +97,9 @@ fn the_result_of_an_outdated_action_changes_nothing() {
             scenario
         },
         |scenario| {
-            let (mut world, mut changed, mut applies) =
-                (World::new(scenario), scenario.clone(), false);
+            let mut world = World::new(scenario);
+            let mut changed = scenario.clone();
+            let mut applies = false;
             for (step, other) in scenario.steps.iter().zip(&mut changed.steps) {
                 world.simulation.advance(time(step.at));
                 if let Operation::Task(nth, result) = &mut other.what

@@ -20,8 +20,8 @@ pub fn files(scenario: &Scenario) -> (String, String) {
     tests.push_str("tests:\n  - test: a broken law\n    customer: { id: a }\n    steps:\n");
     let mut world = World::new(scenario);
     for step in &scenario.steps {
-        let (messages, events) =
-            (world.simulation.messages().len(), world.log.borrow().events.len());
+        let messages = world.simulation.messages().len();
+        let events = world.log.borrow().events.len();
         world.simulation.advance(time(step.at));
         let operation = operation(&world, scenario, step);
         world.step(step);
@@ -36,7 +36,8 @@ pub fn files(scenario: &Scenario) -> (String, String) {
         {
             expect["incident"] = ": ".into();
         }
-        let (at, who) = (time(step.at), step.who);
+        let at = time(step.at);
+        let who = step.who;
         let _ = writeln!(
             tests,
             "      - {{ at: {at}, customer: {{ id: {who} }}, {operation}expect: {expect} }}"

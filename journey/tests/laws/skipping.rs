@@ -70,7 +70,8 @@ fn skipping_gives_the_same_events_as_deciding() {
         Signal { time: None, ..signal("web.viewed", "{}", r#"{"plan": "pro"}"#) },
     ]);
     check(with_everything, |scenario| {
-        let (mut world, mut applies) = (World::new(scenario), false);
+        let mut world = World::new(scenario);
+        let mut applies = false;
         for step in &scenario.steps {
             world.step(step);
             for signal in &signals {

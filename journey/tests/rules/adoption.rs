@@ -67,7 +67,8 @@ fn side(catalog: &OneJourney, name: &str, started: &str, ended: Option<&str>) ->
     let mut execution = Execution::replay(&events).expect("an execution");
     if let Some(ended) = ended.map(at) {
         let end = signal("a.end", "end", ended);
-        let (input, moment) = (Input::Signal(&end), Moment::now(ended));
+        let input = Input::Signal(&end);
+        let moment = Moment::now(ended);
         let events = decide(&catalog.0, &execution, &customer, input, moment).expect("events");
         note(&mut customer, 1, &events);
         for event in &events {
@@ -79,7 +80,8 @@ fn side(catalog: &OneJourney, name: &str, started: &str, ended: Option<&str>) ->
 
 /// Merges the second side into the first. Returns the customer, and both executions in that order.
 fn merge(catalog: &OneJourney, into: Side, from: Side) -> (Customer, Vec<Arc<Execution>>) {
-    let (Side(mut customer, ours), Side(other, theirs)) = (into, from);
+    let Side(mut customer, ours) = into;
+    let Side(other, theirs) = from;
     let ids = [ours.id("w"), theirs.id("w")];
     let link = Link {
         identifier: other.key.clone(),
@@ -117,7 +119,8 @@ fn outcomes(executions: &[Arc<Execution>]) -> Vec<&str> {
 
 /// The number of the run that an entry at this time would start.
 fn next_run(catalog: &OneJourney, customer: &Customer, when: &str) -> Option<u32> {
-    let (record, start) = (Arc::new(customer.clone()), signal("a.start", "s", at(when)));
+    let record = Arc::new(customer.clone());
+    let start = signal("a.start", "s", at(when));
     let planned = plan(catalog, Some(&record), &customer.key, &start, at(when));
     planned.parts.iter().find_map(|part| match part {
         PlanPart::Enter { run, .. } => Some(*run),
@@ -127,9 +130,12 @@ fn next_run(catalog: &OneJourney, customer: &Customer, when: &str) -> Option<u32
 
 #[test]
 fn the_reentry_rule_decides_which_runs_continue() {
-    let (never, again) = ("{ mode: never }", "{ mode: after_exit }");
-    let (early, late) = (("1h", None), ("3h", None));
-    let (early_over, late_over) = (("1h", Some("2h")), ("3h", Some("4h")));
+    let never = "{ mode: never }";
+    let again = "{ mode: after_exit }";
+    let early = ("1h", None);
+    let late = ("3h", None);
+    let early_over = ("1h", Some("2h"));
+    let late_over = ("3h", Some("4h"));
     for (reentry, ours, theirs, expected) in [
         (again, early, late, ["active", "merged"]),
         (again, late, early, ["merged", "active"]),

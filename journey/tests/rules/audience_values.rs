@@ -196,7 +196,8 @@ fn totals_read_numeric_text_and_are_unknown_where_a_failure_matters() {
         ("sum(a.order, 9d, signal.data.n + signal.data.n)", "== 10", r#""5""#, "1h", "yes"),
     ] {
         let orders = amounts.split(' ').map(|n| format!(r#"a.order {{"n":{n}}}"#));
-        let (when, orders) = (format!("{total} {test}"), Vec::from_iter(orders));
+        let when = format!("{total} {test}");
+        let orders = Vec::from_iter(orders);
         let found = verdict("new_customers: include,", &when, &orders, later);
         assert_eq!(found, expected, "{when}: {amounts}");
     }

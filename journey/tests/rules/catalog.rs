@@ -197,7 +197,8 @@ fn the_record_forgets_the_runs_that_ended_first_and_gives_no_number_twice() {
     note(&mut customer, "active", 1, 0, started("active", 1));
     let run_of = |n| if n == RUNS - 1 { 7 } else { 1 };
     for n in 1..RUNS {
-        let (name, run) = (n.to_string(), run_of(n));
+        let name = n.to_string();
+        let run = run_of(n);
         note(&mut customer, &name, run, 1, started(&name, run));
     }
     for n in 1..RUNS {
@@ -216,7 +217,8 @@ fn the_record_forgets_the_runs_that_ended_first_and_gives_no_number_twice() {
     assert!(!has(&customer, &last), "it ended first");
     assert!(has(&customer, "active") && has(&customer, "new") && has(&customer, "1"));
     for n in 0..3 * RUNS {
-        let (name, second) = (format!("more{n}"), 2_000 + n as i64);
+        let name = format!("more{n}");
+        let second = 2_000 + n as i64;
         note(&mut customer, &name, 8, second, started(&name, 8));
         note(&mut customer, &name, 8, second, ended());
         assert_eq!(customer.runs.len(), RUNS);

@@ -65,7 +65,8 @@ impl Record {
     }
 
     fn take(&mut self, now: Time, drop_before: Time) -> Option<Signal> {
-        let (dates, dropped) = (&mut self.dates, &mut self.dropped);
+        let dates = &mut self.dates;
+        let dropped = &mut self.dropped;
         self.rules.take_due(&self.customer, dates, now, drop_before, dropped)
     }
 
@@ -177,7 +178,8 @@ fn a_stored_date_keeps_its_day() {
 #[test]
 fn a_date_that_cannot_be_used_is_explained() {
     let problem = |keys: &str, attributes: &str| {
-        let (journey, record) = (journey(keys), Record::new(keys, attributes));
+        let journey = journey(keys);
+        let record = Record::new(keys, attributes);
         let rule = journey.entry[0].date.as_ref().expect("a date rule");
         rule.problem(&journey.base, &record.customer)
     };
@@ -292,7 +294,8 @@ fn editing_a_list_of_rules_neither_loses_nor_repeats_a_reminder() {
 #[test]
 fn late_dates_are_dropped_and_counted() {
     let mut record = Record::new("every: month", r#"{"d":"2025-06-10"}"#);
-    let (now, limit) = ("2026-03-10T12:00:00Z", "2026-03-09T12:00:00Z");
+    let now = "2026-03-10T12:00:00Z";
+    let limit = "2026-03-09T12:00:00Z";
     let signal = record.take(time(now), time(limit)).expect("today's date");
     assert_eq!(signal.data, map(r#"{"date":"2026-03-10","count":9}"#));
     assert_eq!(record.dropped, 2);
@@ -318,7 +321,8 @@ fn a_date_that_fired_for_one_record_has_fired_for_the_merged_one() {
 
 #[test]
 fn during_a_rollout_each_customer_follows_their_own_version() {
-    let (live, previous) = (journey("every: year, at: '18:00'"), journey(YEARLY));
+    let live = journey("every: year, at: '18:00'");
+    let previous = journey(YEARLY);
     let open = [&live, &previous].map(|version| (version.clone(), 2, Time(START)));
     let mut record = Record::new(YEARLY, r#"{"d":"1990-03-01"}"#);
     record.rules = DateEntries::new(open.to_vec());

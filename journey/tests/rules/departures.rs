@@ -172,7 +172,8 @@ fn a_customer_who_joined_and_left_before_the_upgrade_exits_at_the_next_move() {
         let audiences = Audiences::new(vec![saved], DateEntries::new(Vec::new()), None);
         let catalog = Upgraded(compile(journey), audiences.upgraded(3, at("4d")));
         let customer = Arc::new(world.simulation.customer(&key()).expect("a record").clone());
-        let (next, moment) = (signal(next, "next", at("5d")), Moment::now(at("5d")));
+        let next = signal(next, "next", at("5d"));
+        let moment = Moment::now(at("5d"));
         let mut fill = catalog.1.fill(&customer);
         for notice in world.simulation.notices().iter().filter(|notice| !notice.parts.is_empty()) {
             fill.add(&notice.signal.kind, notice.at, None);

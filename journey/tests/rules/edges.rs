@@ -95,7 +95,8 @@ fn facts_may_reach_their_individual_and_total_size_limits() {
         assert_eq!(send(&mut world, &format!("f{next}"), 3_900), "recorded");
         next += 1;
     }
-    let (last, name) = (format!("f{next}"), format!("Crm.Deal.f{next}"));
+    let last = format!("f{next}");
+    let name = format!("Crm.Deal.f{next}");
     let left = limits::STATE_BYTES - world.execution().size() - name.len() - own;
     assert_eq!(send(&mut world, &last, left + 1), "unmatched");
     assert_eq!(send(&mut world, &last, left), "recorded");
@@ -247,7 +248,8 @@ fn signals_wait_up_to_their_limit_of_bytes() {
     world.step("1m", "hold");
     let mut ids = 'a'..;
     let mut send = |world: &mut World, letters: usize| {
-        let (text, id) = ("x".repeat(letters), ids.next().expect("a letter"));
+        let text = "x".repeat(letters);
+        let id = ids.next().expect("a letter");
         world.step("2m", &format!(r#"b.long {{"t":"{text}"}} id={id}"#)).1
     };
     assert_eq!(send(&mut world, 100_000), "queue b.long");

@@ -50,7 +50,8 @@ fn the_interval_follows_the_formula() {
 
 #[test]
 fn a_winner_needs_a_clear_lead_and_100_customers_in_both_groups() {
-    let (two, three) = (journey(&[50, 50]), journey(&[34, 33, 33]));
+    let two = journey(&[50, 50]);
+    let three = journey(&[34, 33, 33]);
     for (journey, groups, winner) in [
         (&two, &[(0, 0), (0, 0)][..], None),
         (&two, &[(99, 0), (99, 99)], None),
@@ -76,7 +77,8 @@ fn group_sizes_that_do_not_fit_the_shares_are_flagged() {
 
 #[test]
 fn changed_shares_start_a_new_period() {
-    let (even, uneven) = (journey(&[50, 50]), journey(&[10, 90]));
+    let even = journey(&[50, 50]);
+    let uneven = journey(&[10, 90]);
     let versions = (1..).zip([&even, &even, &uneven]);
     let found = periods(
         "s",
@@ -135,7 +137,8 @@ fn sample(customers: u32, buyers: u32, amount: f64) -> Sample {
 
 #[test]
 fn the_interval_of_a_metric_follows_the_formula() {
-    let (control, discount) = (sample(10_000, 1_000, 100.0), sample(10_000, 1_300, 60.0));
+    let control = sample(10_000, 1_000, 100.0);
+    let discount = sample(10_000, 1_300, 60.0);
     let difference = discount.difference(&control, 1).expect("a comparison");
     assert!((difference.estimate + 2.2).abs() < 1e-12 && difference.significant);
     assert!((difference.low + 3.313_701).abs() < 1e-6, "{difference:?}");

@@ -126,8 +126,10 @@ pub struct World {
 impl World {
     pub fn new(journeys: &[&str]) -> World {
         let mut simulation = Simulation::new(journeys.iter().map(|j| compile(j)), "test");
-        let (log, all) = (Rc::new(RefCell::new(Vec::new())), Rc::new(RefCell::new(Vec::new())));
-        let (write, keep) = (Rc::clone(&log), Rc::clone(&all));
+        let log = Rc::new(RefCell::new(Vec::new()));
+        let all = Rc::new(RefCell::new(Vec::new()));
+        let write = Rc::clone(&log);
+        let keep = Rc::clone(&all);
         simulation.watch(move |happened| {
             if let Some(text) = short(happened.event) {
                 write.borrow_mut().push(text);

@@ -128,7 +128,8 @@ impl Owner {
             expected_visit: None,
             what,
         };
-        let (run, now) = (self.last().run, Moment::now(self.now));
+        let run = self.last().run;
+        let now = Moment::now(self.now);
         self.decide(run, Input::Command(&command), now);
         while owes_release(self.last()) {
             self.decide(run, Input::Release, now);
@@ -425,7 +426,8 @@ fn comparable(state: &Execution) -> Execution {
 fn compare(journey: &str, rows: &[(u32, String)], later: u32, held: bool) {
     let first = r#"a.start {"n":1} attributes={"tier":4}"#;
     let now = format!("{}h", 1 + rows.iter().map(|row| row.0).sum::<u32>() + later);
-    let (mut world, mut owner) = (World::new(&[journey]), Owner::new(journey, &now));
+    let mut world = World::new(&[journey]);
+    let mut owner = Owner::new(journey, &now);
     world.step("1h", first);
     owner.step(&format!("row 1h {first}"));
     if held {

@@ -186,7 +186,8 @@ fn a_signal_that_only_reached_the_customers_record_stops_the_timer_from_firing()
     let mut customer = world.simulation.customer(&key()).expect("the customer").clone();
     customer.activity.record("a.login", Occurrences::at(at("10d")));
     let timer = Input::Timer { visit: 1, place: "stage/one/transition/0", round: 1 };
-    let (state, now) = (world.execution(), Moment::now(at("14d")));
+    let state = world.execution();
+    let now = Moment::now(at("14d"));
     let (_, state) =
         decide_and_evolve(&compile(&text), state, &customer, timer, now).expect("a decision");
     assert_eq!((state.visit.number, state.timers[0].due), (1, at("24d")));
@@ -197,7 +198,8 @@ fn a_dropped_signal_replaces_an_overdue_timer_and_does_nothing_else() {
     let text = journey(
         "{ to: end, idle: a.login, for: 14d, where: signal.data.n > 0 }, { to: end, on: a.login }",
     );
-    let (world, compiled) = (world(&text, &[("0s", "a.start")]), compile(&text));
+    let world = world(&text, &[("0s", "a.start")]);
+    let compiled = compile(&text);
     let customer = world.simulation.customer(&key()).expect("the customer");
     let dropped = Moment { gate: Gate::Dropped, ..Moment::now(at("20d")) };
     let timer = Input::Timer { visit: 1, place: "stage/one/transition/0", round: 1 };
@@ -236,7 +238,8 @@ fn repairing_time_counts_a_signal_from_the_future_as_of_now() {
 fn it_is_explained_drawn_and_gated() {
     let text = journey(IDLE);
     let world = world(&text, &[("0s", "a.start"), ("1d", "a.login")]);
-    let (until, last) = (at("15d"), at("1d"));
+    let until = at("15d");
+    let last = at("1d");
     assert_eq!(
         world.why("2d").ways[0].text,
         format!("to `end`: waits for no `a.login` until {until}; last active at {last}")

@@ -10,7 +10,8 @@ use std::path::Path;
 fn every_example_passes() {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/interactions");
     let read = |name: &str| fs::read_to_string(folder.join(name)).expect(name);
-    let (mut count, mut failures) = (0, Vec::new());
+    let mut count = 0;
+    let mut failures = Vec::new();
     for entry in fs::read_dir(&folder).expect("the folder") {
         let name = entry.expect("an entry").file_name();
         let name = name.to_string_lossy();

@@ -126,7 +126,8 @@ fn values_from_before_linking_keep_people_apart_but_never_join_them() {
 
 #[test]
 fn a_merge_keeps_the_newest_attributes_and_any_opt_out() {
-    let (mut ours, mut theirs) = (customer("crm_id=1"), customer("email=a"));
+    let mut ours = customer("crm_id=1");
+    let mut theirs = customer("email=a");
     for n in 0..64 {
         set(&mut ours, &format!("a{n}"), Value::Int(0), 5);
     }

@@ -108,7 +108,8 @@ fn cause(world: &World) -> Option<Cause> {
 }
 
 fn verdict(world: &World) -> Verdict {
-    let (audiences, now) = (world.simulation.audiences(), world.simulation.clock());
+    let audiences = world.simulation.audiences();
+    let now = world.simulation.clock();
     let explained = audiences.explain("a", customer(world), now.expect("a time"));
     explained.expect("the audience").verdict
 }
@@ -339,7 +340,8 @@ fn a_restore_drops_the_notices_that_became_due_before_it() {
     world.step("0s", "app.login");
     let saved: Vec<Saved> = world.simulation.audiences().all().to_vec();
     let restored = Audiences::new(saved, DateEntries::default(), Some((100, at("14d1h"))));
-    let (mut customer, now) = (customer(&world).clone(), at("14d2h"));
+    let mut customer = customer(&world).clone();
+    let now = at("14d2h");
     let fill = restored.fill(&customer);
     restored.catch_up(&mut customer, fill, now);
     assert_eq!(restored.take_notice(&mut customer, now), None);

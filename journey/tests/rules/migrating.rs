@@ -47,7 +47,8 @@ pub struct Run {
 
 impl Run {
     pub fn start(text: &str, data: &str) -> Run {
-        let (compiled, customer) = (compile(text), Arc::new(Customer::new(key())));
+        let compiled = compile(text);
+        let customer = Arc::new(Customer::new(key()));
         let first = signal(&format!("a.b.start {data}"), "0", Time(START));
         let moment = Moment::of(&first, Time(START));
         let events = enter(&compiled, 1, &customer, &first, None, 1, moment);
@@ -123,8 +124,10 @@ impl Run {
             recompute: options.contains("recompute"),
             share: 0,
         };
-        let (old, new) = (self.compiled.clone(), compile(text));
-        let (state, customer) = (&self.state, &self.customer);
+        let old = self.compiled.clone();
+        let new = compile(text);
+        let state = &self.state;
+        let customer = &self.customer;
         let mut filled = Filled::default();
         if let Some(mut backfill) = Backfill::new(&migration, (&old, &new), state, customer) {
             for (cause, events) in &self.decisions {
@@ -133,8 +136,8 @@ impl Run {
             filled = backfill.finish().map_err(|refusal| refusal.text)?;
         }
         let versions = Versions { migration: &migration, old: &old, new: &new };
-        let (order, moment) =
-            (command(CommandKind::Migrate(Box::new(migration.clone()))), Moment::now(self.now));
+        let order = command(CommandKind::Migrate(Box::new(migration.clone())));
+        let moment = Moment::now(self.now);
         let events = migrate(versions, state, customer, &order, &filled, moment);
         let events = events.map_err(|refusal| refusal.text)?;
         let predicted = preview(versions, state, customer, &filled, moment);

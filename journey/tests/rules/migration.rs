@@ -25,7 +25,8 @@ fn with(keys: &str) -> String {
 #[test]
 fn timers_follow_their_counterparts() {
     let log = |text: &str| format!("do: [{{ log: {text} }}]");
-    let (a, b) = (log("a"), log("b"));
+    let a = log("a");
+    let b = log("b");
     // (old stage, new stage, timers after a migration on day 5, timers after the same migration
     // with `recompute`)
     let table = [

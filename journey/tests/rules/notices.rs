@@ -328,7 +328,8 @@ fn a_revision_that_reaches_an_owner_late_does_not_repeat_a_notice() {
         let taken = audiences.take_notice(&mut customer, at(now));
         taken.map(|signal| signal.kind)
     };
-    let (first, second) = (index(1, "0s"), index(2, "30m"));
+    let first = index(1, "0s");
+    let second = index(2, "30m");
     assert_eq!(notice(&first, "0s"), None);
     let joined = notice(&first, "2h");
     assert_eq!(joined.as_deref(), Some("customer.dormant.joined"));

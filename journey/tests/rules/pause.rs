@@ -260,7 +260,8 @@ fn slow_cart(settings: &str) -> String {
 /// Runs the steps, each after its delay in minutes, and returns the final stages. The journey is
 /// paused from step `from` until after the last step.
 fn endings(journey: &str, steps: &[(u32, &str)], from: usize) -> Vec<String> {
-    let (mut world, mut minute) = (World::new(&[journey]), 0);
+    let mut world = World::new(&[journey]);
+    let mut minute = 0;
     for (number, (gap, step)) in steps.iter().enumerate() {
         if number == from {
             world.simulation.pause("cart");

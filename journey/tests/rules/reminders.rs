@@ -160,7 +160,8 @@ fn a_waiting_message_is_withdrawn_once_it_is_out_of_date() {
     ] {
         let mut world = check(&text, &[("0s", START, "started", "*")]);
         world.step(when, what);
-        let (execution, defined) = (world.execution(), &compiled.stages[0].reminders[0].actions[0]);
+        let execution = world.execution();
+        let defined = &compiled.stages[0].reminders[0].actions[0];
         let customer = world.simulation.customer(&key()).expect("the customer");
         let first = &execution.owed[0];
         let found = match standing(&compiled, defined, execution, JourneyState::Active) {
@@ -203,7 +204,8 @@ fn why_and_the_list_of_changes_describe_it() {
     let (_, events) = world.step("2h", r#"a.set {"starts":"2026-01-01T08:00:00Z"}"#);
     assert!(events.ends_with("cancel one/remind/0"), "{events}");
     assert!(world.why("2h").text.contains("no reminder is left before `vars.starts`"));
-    let (old, new) = (compile(&journey(USUAL)), compile(&journey(&USUAL.replace("1d, ", ""))));
+    let old = compile(&journey(USUAL));
+    let new = compile(&journey(&USUAL.replace("1d, ", "")));
     assert_eq!(
         changes(Some(&old), &new).stages[0].changes[0].text,
         "reminder 1: 1h before vars.starts in vars.zone (was: 1d, 1h before vars.starts in vars.zone)"

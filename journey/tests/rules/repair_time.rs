@@ -47,7 +47,8 @@ fn timers_become_what_the_right_clock_would_have_armed() {
         (vec![("30d", START), ("30d", "a.billed")], vec![("1d", START), ("1d", "a.billed")]),
         (vec![("1h", START), ("2h", "hold"), ("30d", "wait")], vec![("1h", START), ("2h", "hold")]),
     ] {
-        let (wrong, right) = (world(&wrong), world(&right));
+        let wrong = world(&wrong);
+        let right = world(&right);
         let compiled = wrong.simulation.journey("j").expect("the journey");
         let customer = wrong.simulation.customer(&key()).expect("the customer");
         let repair = |state: &Execution| repair_time(compiled, state, customer, at("1d"));
@@ -115,7 +116,8 @@ stages:
 
         for (date, expected) in [("2026-03-01", vec![]), ("2026-03-16", vec![at("70d")])] {
             let text = format!(r#"a.changed {{"date":"{date}T08:00:00Z"}}"#);
-            let (signal, moment) = (signal(&text, date, at("2d")), Moment::now(at("2d")));
+            let signal = signal(&text, date, at("2d"));
+            let moment = Moment::now(at("2d"));
             let input = Input::Signal(&signal);
             let decided = decide_and_evolve(compiled, &repaired, customer, input, moment);
             let (_, state) = decided.expect("no refusal");

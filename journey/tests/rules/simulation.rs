@@ -85,7 +85,8 @@ fn timers_fire_in_order_of_due_time_then_execution() {
         .filter(|(_, e)| matches!(e.what, sojourn_journey::event::EventKind::Ended { .. }))
         .map(|(k, e)| format!("{} {}", k.customer.value, e.at))
         .collect();
-    let (two, minute) = (at("2d"), at("2d1m"));
+    let two = at("2d");
+    let minute = at("2d1m");
     assert_eq!(ended, [format!("a {two}"), format!("b {two}"), format!("0 {minute}")]);
 }
 

@@ -158,7 +158,8 @@ fn mistakes_are_reported() {
 
 #[test]
 fn splits_appear_in_diagrams_and_in_the_changes_between_versions() {
-    let (old, new) = (compile(&shares("50", "50")), compile(&shares("10", "90")));
+    let old = compile(&shares("50", "50"));
+    let new = compile(&shares("10", "90"));
     assert!(old.features.contains(&Feature::Splits));
     assert!(mermaid(&new).contains(r#"s0 -->|"control 10% (holdout)"| s2"#));
     let found = changes(Some(&old), &new);

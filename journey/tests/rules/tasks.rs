@@ -58,7 +58,8 @@ fn a_result_is_matched_in_any_case_or_refused() {
         let mut world = started(keys);
         let what = completion(&world, given, "");
         let customer = world.simulation.customer(&key()).expect("the customer");
-        let (compiled, moment) = (compile(&journey(keys)), Moment::now(at("0s")));
+        let compiled = compile(&journey(keys));
+        let moment = Moment::now(at("0s"));
         let predicted = preview(&compiled, world.execution(), customer, what.clone(), moment);
         assert_eq!(world.command(what, None), refusal, "{given}");
         assert_eq!(world.execution().visit.stage, stage, "{given}");

@@ -20,7 +20,8 @@ fn journey(text: &str, rules: Rules) -> Compiled {
 }
 
 fn customer(attributes: &str) -> Customer {
-    let (mut customer, occurred) = (Customer::new(key()), at("0s"));
+    let mut customer = Customer::new(key());
+    let occurred = at("0s");
     for (name, value) in map(attributes) {
         customer.attributes.insert(name, Attribute { value, occurred });
     }
@@ -111,10 +112,12 @@ fn a_visit_in_progress_gains_only_future_timers() {
         );
         let record = customer(&format!(r#"{{"d":{value},"timezone":"Asia/Tokyo"}}"#));
         for (rules, began, expected) in [(Earlier, "0s", existing), (Current, "2d", new)] {
-            let (entry, moment) = (signal("a.b", "1", at(began)), Moment::now(at(began)));
+            let entry = signal("a.b", "1", at(began));
+            let moment = Moment::now(at(began));
             let events = enter(&journey(&text, rules), 1, &record, &entry, None, 1, moment);
             let state = Execution::replay(&events).expect("a start");
-            let (upgraded, moment) = (journey(&text, Current), Moment::now(at("2d")));
+            let upgraded = journey(&text, Current);
+            let moment = Moment::now(at("2d"));
             let (_, state) =
                 decide_and_evolve(&upgraded, &state, &record, Input::Customer, moment).unwrap();
             let found = match state.timers.first() {

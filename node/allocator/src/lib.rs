@@ -27,7 +27,8 @@ const ALIGNED_TO: usize = 16;
 unsafe impl GlobalAlloc for MiMalloc {
     #[inline]
     unsafe fn alloc(&self, layout: Layout) -> *mut u8 {
-        let (size, align) = (thread_cache::rounded(layout.size()), layout.align());
+        let size = thread_cache::rounded(layout.size());
+        let align = layout.align();
         if align <= ALIGNED_TO
             && let Some(block) = thread_cache::take(size)
         {
@@ -42,7 +43,8 @@ unsafe impl GlobalAlloc for MiMalloc {
 
     #[inline]
     unsafe fn alloc_zeroed(&self, layout: Layout) -> *mut u8 {
-        let (size, align) = (thread_cache::rounded(layout.size()), layout.align());
+        let size = thread_cache::rounded(layout.size());
+        let align = layout.align();
         // SAFETY: as for `alloc`.
         let block = unsafe {
             if align <= ALIGNED_TO { mi_zalloc(size) } else { mi_zalloc_aligned(size, align) }

@@ -11,7 +11,9 @@ use std::ptr::without_provenance_mut as block;
 fn each_block_comes_back_once_and_only_for_a_size_that_it_fits() {
     assert!(!cache::keep(block(1), 8), "it is not open");
     cache::open();
-    let (mut dice, mut kept, mut reused) = (Dice::new(1), BTreeMap::new(), 0);
+    let mut dice = Dice::new(1);
+    let mut kept = BTreeMap::new();
+    let mut reused = 0;
     for address in 1..20_000 {
         let largest = if dice.once_in(4) { 9_000 } else { 1_200 };
         let size = 1 + dice.below(largest) as usize;

@@ -293,7 +293,8 @@ mod tests {
 
     #[test]
     fn an_erasure_removes_only_its_own_row_and_voids_a_batch_in_progress() {
-        let (indexes, hashes) = (Indexes::default(), vec![1, 2, 3]);
+        let indexes = Indexes::default();
+        let hashes = vec![1, 2, 3];
         let customer = Customer::new(Identifier::new("id", "ann").unwrap());
         let entries = hashes.iter().map(|hash| (*hash, texts::Entry::new("shop", &customer)));
         indexes.tables.lock().insert(

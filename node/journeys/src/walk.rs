@@ -66,7 +66,8 @@ impl Walk {
 
     /// The token that starts a page here.
     pub fn token(self) -> String {
-        let (walk, from) = (Hex(self.id), Hex(self.from));
+        let walk = Hex(self.id);
+        let from = Hex(self.from);
         Token { walk, from }.encode()
     }
 

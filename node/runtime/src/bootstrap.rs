@@ -265,7 +265,8 @@ pub async fn open_catalog(
 /// A node replays the catalog when it joins, and after a crash. If it served requests meanwhile, it would check them
 /// against the past, when the cluster was still open or a revoked token was still valid.
 async fn replayed(catalog: &Catalog, me: NodeId, was_guarded: bool) -> Result<(), RecvError> {
-    let (mut cluster, mut access) = (catalog.cluster(), catalog.watch_access());
+    let mut cluster = catalog.cluster();
+    let mut access = catalog.watch_access();
     cluster.wait_for(|cluster| cluster.layout.is_some() && cluster.last_node >= me).await?;
     access.wait_for(|access| access.guarded || !was_guarded).await?;
     Ok(())

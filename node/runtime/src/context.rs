@@ -175,7 +175,8 @@ impl ApiContext {
             return SUSPENDED;
         }
         let (tx, rx) = oneshot::channel();
-        let (input, responder) = (Arc::new(input), Responder::once(tx));
+        let input = Arc::new(input);
+        let responder = Responder::once(tx);
         let submitted = submit_here(&self.shards, &self.disk_full, customer, input, responder);
         answered(submitted, rx, call).await
     }

@@ -48,10 +48,12 @@ pub(crate) fn routes(api: &Arc<ApiContext>, rows: &[Row]) -> Routes {
         *router = std::mem::take(router).route(&format!("/{service}/{{*method}}"), unknown);
     }
     for row in rows {
-        let (api, served) = (api.clone(), row.clone());
+        let api = api.clone();
+        let served = row.clone();
         let service = tower::service_fn(move |request: http::Request<Body>| {
             let from_client = request.extensions().get::<FromPeer>().is_none();
-            let (metrics, path) = (from_client.then(|| api.metrics.clone()), served.spec.path);
+            let metrics = from_client.then(|| api.metrics.clone());
+            let path = served.spec.path;
             let response = admit::authenticate_and_serve(&api, &served, request);
             async move {
                 Ok::<_, std::convert::Infallible>(match metrics {
@@ -82,7 +84,8 @@ where
     R: Rpc<Shape = Unary>,
     F: Future<Output = Result<R::Response, Status>> + Send,
 {
-    let (path, encode) = (R::PATH, &|| R::encode_request(request));
+    let path = R::PATH;
+    let encode = &|| R::encode_request(request);
     let handler = || erase(handler());
     let response = gated_at_catalog_owner(api, call, needs, Outgoing { path, encode }, &handler);
     response.await?.into_typed::<R>()

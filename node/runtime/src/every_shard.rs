@@ -30,7 +30,8 @@ pub async fn every_shard<R: Rpc<Shape = Unary>, H>(
 where
     H: Future<Output = Result<R::Response, Status>> + Send,
 {
-    let (path, encode) = (R::PATH, &|| R::encode_request(request));
+    let path = R::PATH;
+    let encode = &|| R::encode_request(request);
     let here = |shard, until| erase(here(shard, until));
     let (parts, missing) = query(api, call, Outgoing { path, encode }, &here).await?;
     let parts = parts.into_iter().map(Response::into_typed::<R>);
@@ -67,7 +68,8 @@ fn query<'a, 'h: 'a>(
             let response = api.owners.run_read(&call, number, request, None, scan);
             (number, response.await)
         });
-        let (mut parts, mut missing) = (Vec::new(), Vec::new());
+        let mut parts = Vec::new();
+        let mut missing = Vec::new();
         for (number, response) in futures::future::join_all(reads).await {
             match response {
                 Ok(part) => parts.push(part),

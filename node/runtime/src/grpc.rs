@@ -28,7 +28,8 @@ pub fn listen(
     pages: OwnPages,
     closing: CancellationToken,
 ) -> futures::future::BoxFuture<'static, ()> {
-    let (api, services) = (registry.api.clone(), registry.public_services());
+    let api = registry.api.clone();
+    let services = registry.public_services();
     Box::pin(async move {
         if let Err(error) = serve(&api, services, ports, pages, closing).await {
             tracing::error!(error = chain(error.as_ref()), "the gRPC listener closed");

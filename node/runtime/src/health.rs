@@ -47,7 +47,8 @@ pub fn status(membership: &ClusterContext) -> v1::ClusterStatus {
 
 /// Logs persistent problems and their resolution. Never returns.
 pub async fn log_changes(membership: Arc<ClusterContext>) {
-    let (mut before, mut logged) = (Vec::new(), BTreeSet::new());
+    let mut before = Vec::new();
+    let mut logged = BTreeSet::new();
     loop {
         tokio::time::sleep(LOG_EVERY).await;
         let mut now = status(&membership).problems;

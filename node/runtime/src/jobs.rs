@@ -208,7 +208,8 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn restarts_back_off_until_the_job_has_run_for_a_while() {
-        let (mut jobs, begin) = (Jobs::default(), Instant::now());
+        let mut jobs = Jobs::default();
+        let begin = Instant::now();
         let starts = Arc::new(Mutex::new(Vec::new()));
         jobs.spawn(Job::restartable("flaky", &starts, move |starts| async move {
             starts.lock().push(begin.elapsed().as_secs());
@@ -236,7 +237,8 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_job_that_returns_is_finished() {
-        let (mut jobs, runs) = (Jobs::default(), Arc::new(Mutex::new(0)));
+        let mut jobs = Jobs::default();
+        let runs = Arc::new(Mutex::new(0));
         jobs.spawn(Job::restartable("once", &runs, |runs| async move {
             *runs.lock() += 1;
         }));

@@ -106,7 +106,8 @@ impl ClusterContext {
 
     /// Publishes changes to the catalog's owner and to this node's eligibility to own groups, until the node stops.
     pub async fn tell_own_changes(self: Arc<ClusterContext>) {
-        let (mut role, mut may_own) = (self.catalog.group().role(), self.may_own.clone());
+        let mut role = self.catalog.group().role();
+        let mut may_own = self.may_own.clone();
         let mut fitness = self.host.fitness();
         loop {
             tokio::select! {

@@ -120,7 +120,8 @@ impl Metrics {
             return count(&self.common.no_match, "no_match");
         }
         // A receipt can have dozens of these, and each increment is an atomic operation.
-        let (mut unmatched, mut ended) = (0, 0);
+        let mut unmatched = 0;
+        let mut ended = 0;
         for part in &receipt.parts {
             match part.fate.as_ref().and_then(|f| f.fate.as_ref()) {
                 Some(Fate::Moved(_)) => count(&self.common.moved, "moved"),
@@ -154,7 +155,8 @@ impl Metrics {
         jobs::collect(&mut current, api);
         lag::collect(&mut current, api, &mut self.timers.lock());
         process::collect(&mut current);
-        let (help, uptime) = ("Time since the node started", self.started.elapsed());
+        let help = "Time since the node started";
+        let uptime = self.started.elapsed();
         current.add(&[], &[("sojourn_uptime_seconds", help, uptime.as_secs())]);
         listeners::collect(&mut current, api);
         quotas::collect(&mut current, api);

@@ -101,7 +101,8 @@ impl Node {
 
     /// Waits until the node must stop by itself.
     pub async fn failed(&self) -> NodeError {
-        let (mut log, mut history) = (self.failed.clone(), self.history.failed());
+        let mut log = self.failed.clone();
+        let mut history = self.history.failed();
         let mut unwanted = self.unwanted.clone();
         let unwanted = async {
             match unwanted.wait_for(Option::is_some).await {

@@ -266,7 +266,8 @@ mod tests {
 
     #[test]
     fn a_packed_token_needs_its_tag_and_its_exact_length() {
-        let (shard, last) = (0x0102, true);
+        let shard = 0x0102;
+        let last = true;
         assert_text(Binary { shard, last }, "BwECAQ");
         for bytes in [&[8, 1, 2, 1][..], &[7, 1, 2], &[7, 1, 2, 1, 0], &[]] {
             let text = Base64(bytes.to_vec()).encode();

@@ -30,7 +30,8 @@ pub fn register(registry: &mut Registry<'_>) {
         usage: Usage::Node(|node| node.catalog.history().receipt_bytes() as usize),
     }]);
 
-    let (cluster, disk_full) = (registry.config.cluster.clone(), api.disk_full.clone());
+    let cluster = registry.config.cluster.clone();
+    let disk_full = api.disk_full.clone();
     let rebalance = move |node| auto_rebalance::run(node, cluster.clone());
     let watch_disk = move |node| disk::watch(node, disk_full.clone());
     let set_aside = (registry.config.data.dir.clone(), api.disk_full.clone());

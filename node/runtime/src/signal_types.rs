@@ -49,7 +49,9 @@ pub struct SignalTypes {
 
 impl ReceiptObserver for SignalTypes {
     fn observe(&self, receipted: Receipted<'_>) {
-        let (space, signal, sent) = (receipted.workspace, receipted.signal, receipted.sent);
+        let space = receipted.workspace;
+        let signal = receipted.signal;
+        let sent = receipted.sent;
         if matches!(sent.history(), v1::History::End | v1::History::Wake) {
             return;
         }

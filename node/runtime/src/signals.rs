@@ -66,7 +66,8 @@ async fn submit_batch(
     call: CallContext,
     request: v1::SendBatchRequest,
 ) -> Result<v1::SendBatchResponse, Status> {
-    let (count, bytes) = (request.signals.len(), request.encoded_len());
+    let count = request.signals.len();
+    let bytes = request.encoded_len();
     if count > limits::BATCH_SIGNALS || bytes > limits::BATCH_BYTES {
         return Err(errors::invalid_field(
             "signals",

@@ -284,7 +284,8 @@ async fn list(archive: &Archive) -> Report {
         ("key", Align::Left),
         ("trouble", Align::Left),
     ];
-    let (mut table, mut values) = (Table::new(&columns), Vec::new());
+    let mut table = Table::new(&columns);
+    let mut values = Vec::new();
     for id in listing.ids() {
         match archive.manifest(id).await {
             Ok(manifest) => {

@@ -48,7 +48,8 @@ pub async fn demo(args: DemoArgs) -> ServerExit {
     if let Local::One(node) = &local {
         eprintln!("sojourn demo: gRPC on {}, HTTP on {}", node.grpc, node.http);
     }
-    let (server, has_relay) = (local.server(), config.email.relay.is_some());
+    let server = local.server();
+    let has_relay = config.email.relay.is_some();
     let loading = async {
         let client = client(&server).await?.with_deadline(DEADLINE);
         let loaded = Box::pin(load(client, args.customers as usize, has_relay)).await;

@@ -41,13 +41,14 @@ pub(super) fn examples(path: &str) -> Vec<&'static str> {
 
 /// Adds the groups and examples to the help. clap itself can only list commands under one heading.
 pub fn extend(root: Command) -> Command {
-    let (header, literal) = (*root.get_styles().get_header(), *root.get_styles().get_literal());
+    let header = *root.get_styles().get_header();
+    let literal = *root.get_styles().get_literal();
     let mut template = String::from("{about-with-newline}\n{usage-heading} {usage}\n");
     for (heading, commands) in groups(&root) {
         let _ = writeln!(template, "\n{header}{heading}:{header:#}");
         for command in commands {
-            let (name, about) =
-                (command.get_name(), command.get_about().cloned().unwrap_or_default());
+            let name = command.get_name();
+            let about = command.get_about().cloned().unwrap_or_default();
             let _ = writeln!(template, "  {literal}{name:<11}{literal:#}  {about}");
         }
     }
@@ -57,7 +58,8 @@ pub fn extend(root: Command) -> Command {
 
 fn with_examples(parent: &str, command: Command) -> Command {
     let path = format!("{parent} {}", command.get_name());
-    let (lines, header) = (examples(&path), *command.get_styles().get_header());
+    let lines = examples(&path);
+    let header = *command.get_styles().get_header();
     if lines.is_empty() {
         return command;
     }

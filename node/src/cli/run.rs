@@ -84,7 +84,8 @@ pub async fn serve(args: ServeArgs) -> ServerExit {
 
 /// Ends the process after `limits.disk_stall_seconds`, even during shutdown. Dropping the node would wait for the write.
 fn exit_if_disk_stalls(node: &Node, config: &Config) {
-    let (seconds, dir) = (config.limits.disk_stall_seconds, config.data.dir.clone());
+    let seconds = config.limits.disk_stall_seconds;
+    let dir = config.data.dir.clone();
     if seconds == 0 {
         return;
     }

@@ -175,7 +175,8 @@ impl Several {
             addresses_of(&mut next, until).await?;
             processes.push(next);
         }
-        let (mut grpc, mut http) = (String::new(), String::new());
+        let mut grpc = String::new();
+        let mut http = String::new();
         for process in &mut processes {
             let addresses = addresses_of(process, until).await?;
             let address = addresses.grpc.unwrap_or_default();

@@ -132,7 +132,8 @@ fn one_verb_works_for_each_operation() {
                 "hold" => "pause",
                 _ => continue,
             };
-            let (group, name) = (group.get_name(), command.get_name());
+            let group = group.get_name();
+            let name = command.get_name();
             assert!(
                 command.get_all_aliases().any(|alias| alias == verb),
                 "`{group} {name}` must also work as `{verb}`"

@@ -115,7 +115,8 @@ fn what_the_architecture_names_is_there() {
     let prose = prose(&pages.map(read).concat());
     let root = root();
     let defined = defined();
-    let (mut paths, mut names) = (0, 0);
+    let mut paths = 0;
+    let mut names = 0;
     let mut missing = Vec::new();
     for span in spans(&prose) {
         if is_path(span) {
@@ -310,8 +311,8 @@ fn names_after<'a>(text: &'a str, mark: &str) -> BTreeSet<&'a str> {
 
 #[test]
 fn every_alert_rule_is_documented_and_tested() {
-    let (guide, tests) =
-        (read("docs/production/monitor.md"), read("packaging/prometheus/rules.test.yml"));
+    let guide = read("docs/production/monitor.md");
+    let tests = read("packaging/prometheus/rules.test.yml");
     let rules = read("packaging/prometheus/rules.yml");
     let alerts =
         Vec::from_iter(rules.lines().filter_map(|line| line.trim().strip_prefix("- alert: ")));

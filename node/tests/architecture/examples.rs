@@ -81,7 +81,8 @@ fn the_journeys_of_the_language_page_compile_and_pass() {
 /// Compiles a page's journeys and runs its tests. Returns how many of each it has.
 fn check_page(path: &str) -> (usize, usize) {
     let page = read(path);
-    let (mut journeys, mut tests) = (0, 0);
+    let mut journeys = 0;
+    let mut tests = 0;
     let mut last: Option<String> = None;
     for block in blocks(&page, "yaml") {
         let what = format!("{path} line {}", block.line);

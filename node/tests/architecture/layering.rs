@@ -127,12 +127,14 @@ fn the_tests_reuse_the_build_of_the_demo() {
         let format = ["--prefix", "none", "--format", "{p} {f}"];
         cargo(&[&["tree", "--workspace", "--edges", edges], &format[..]].concat())
     };
-    let (demo, tests) = (tree("normal,build"), tree("normal,build,dev"));
+    let demo = tree("normal,build");
+    let tests = tree("normal,build,dev");
     let lines = |tree: &str| -> BTreeSet<String> {
         let lines = tree.lines().map(|line| line.trim_end_matches(" (*)"));
         lines.map(str::to_owned).collect()
     };
-    let (demo, tests) = (lines(&demo), lines(&tests));
+    let demo = lines(&demo);
+    let tests = lines(&tests);
     let rebuilt: Vec<_> = demo.difference(&tests).collect();
     assert!(demo.len() > 100, "{demo:?}");
     assert!(

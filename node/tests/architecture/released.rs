@@ -37,7 +37,8 @@ fn message(lines: &mut BTreeSet<String>, within: &str, message: &DescriptorProto
             Label::Repeated => "repeated ",
             Label::Optional | Label::Required => "",
         };
-        let (number, field) = (field.number(), field.name());
+        let number = field.number();
+        let field = field.name();
         lines.insert(format!("message {name} {number} {field} {many}{kind}"));
     }
     for inner in &message.nested_type {
@@ -50,7 +51,8 @@ fn message(lines: &mut BTreeSet<String>, within: &str, message: &DescriptorProto
 
 fn enumeration(lines: &mut BTreeSet<String>, within: &str, e: &EnumDescriptorProto) {
     for value in &e.value {
-        let (number, word) = (value.number(), value.name());
+        let number = value.number();
+        let word = value.name();
         lines.insert(format!("enum {within}.{} {number} {word}", e.name()));
     }
 }

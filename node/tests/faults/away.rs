@@ -258,7 +258,8 @@ async fn what_moved_nothing_is_listed() {
     let mut sent = Vec::new();
     for round in 0..7 {
         for name in CUSTOMERS {
-            let (kind, id) = (["shop.waved", "shop.sang"][round % 2], format!("{round}-{name}"));
+            let kind = ["shop.waved", "shop.sang"][round % 2];
+            let id = format!("{round}-{name}");
             assert_eq!(send(&server.client, kind, name, &id).await.0, "unmatched");
             sent.push((kind.to_owned(), id));
         }
@@ -297,7 +298,9 @@ async fn listed(client: &Client, sent: &[(String, String)]) {
                 page_size: Some(page_size),
                 ..UnmatchedFilter::default()
             };
-            let (mut found, mut places, mut token) = (Vec::new(), Vec::new(), String::new());
+            let mut found = Vec::new();
+            let mut places = Vec::new();
+            let mut token = String::new();
             loop {
                 let page = client.unmatched_page(&filter, &token).await.expect("it lists");
                 assert!(page.signals.len() <= page_size as usize, "a page is full");

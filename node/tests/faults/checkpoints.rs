@@ -93,7 +93,8 @@ async fn a_turned_bit_is_noticed_or_was_not_needed() {
     let template = folder.path().join("template");
     let (acknowledged, before) = used_folder(&template).await;
     let length = used(&template.join("checkpoints/db"));
-    let (mut noticed, places) = (0, 12);
+    let mut noticed = 0;
+    let places = 12;
     for place in 0..places {
         let dir = folder.path().join("data");
         copy_all(&template, &dir);

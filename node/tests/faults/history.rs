@@ -37,7 +37,8 @@ async fn damage_files(every_file: bool) {
     let before = story(&server.client, &acknowledged).await;
     server.kill();
     let root = template.join("history");
-    let (mut refused, mut unharmed) = (Vec::new(), Vec::new());
+    let mut refused = Vec::new();
+    let mut unharmed = Vec::new();
     let mut tried = std::collections::BTreeSet::new();
     for file in files(&root) {
         let name = file.strip_prefix(&template).unwrap().to_owned();

@@ -33,7 +33,8 @@ async fn a_torn_end_is_cut_and_reported_and_nothing_acknowledged_is_lost() {
     let last = newest(&dir);
     let mut bytes = std::fs::read(&last.path).unwrap();
     bytes.truncate(last.good_bytes as usize);
-    let (record_bytes, footer_at) = (4_096_u64, 4_000_u64);
+    let record_bytes = 4_096_u64;
+    let footer_at = 4_000_u64;
     bytes.extend((record_bytes << 8).to_be_bytes());
     bytes.extend(footer_at.to_be_bytes());
     bytes.extend([0xa5; 164]);

@@ -70,7 +70,8 @@ async fn a_page_is_no_larger_than_clients_take() {
         assert_eq!((found.len(), pages > 1), (MANY + 1, true), "{order:?}");
     }
     for newest_first in [false, true] {
-        let (mut seen, mut bytes) = (0, 0);
+        let mut seen = 0;
+        let mut bytes = 0;
         let mut request = v1::TimelineRequest {
             execution: Some(reference("one")),
             page_size: 1_000,

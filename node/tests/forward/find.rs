@@ -217,7 +217,8 @@ async fn a_report_says_how_those_inside_are() {
     let report = report.into_inner();
     assert!(report.missing_shards.is_empty() && !report.inside_at_least);
     let stages: BTreeMap<_, _> = report.stages.iter().map(|s| (&*s.stage, s)).collect();
-    let (first, second) = (stages["first"], stages["second"]);
+    let first = stages["first"];
+    let second = stages["second"];
     assert_eq!((first.here, first.held, first.overdue), (6, 1, 0));
     assert_eq!((second.here, second.held), (3, 0));
     // they entered 71, 74 and 77 hours ago

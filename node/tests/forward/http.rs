@@ -41,7 +41,8 @@ fn assert_guarded(response: &Response) {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_http_port_serves_the_console() {
     let members = cluster(1).await;
-    let (http, member) = (Client::new(), &members[0]);
+    let http = Client::new();
+    let member = &members[0];
     let first = get(&http, member, "/", "").await;
     assert_guarded(&first);
     if let Some(why) = sojourn_console::missing() {
@@ -90,7 +91,8 @@ async fn the_http_port_serves_the_console() {
         assert!(header(script, CONTENT_TYPE).starts_with("text/javascript"));
     }
     assert_eq!(header(&packed, CONTENT_ENCODING), "gzip");
-    let (plain, packed) = (plain.bytes().await.unwrap(), packed.bytes().await.unwrap());
+    let plain = plain.bytes().await.unwrap();
+    let packed = packed.bytes().await.unwrap();
     assert!(packed.len() < plain.len() / 2);
     let mut unpacked = Vec::new();
     let mut gzip = flate2::read::GzDecoder::new(&packed[..]);
@@ -137,9 +139,12 @@ async fn only_own_pages_may_call_either_port() {
     publish(&members[0], JOURNEY).await;
     let http = Client::new();
     for to in [members[0].node.http, members[0].node.grpc] {
-        let (own, named) = (format!("http://{to}"), format!("localhost:{}", to.port()));
+        let own = format!("http://{to}");
+        let named = format!("localhost:{}", to.port());
         let named_origin = format!("http://{named}");
-        let (host, origin, site) = (HOST.as_str(), ORIGIN.as_str(), "sec-fetch-site");
+        let host = HOST.as_str();
+        let origin = ORIGIN.as_str();
+        let site = "sec-fetch-site";
         let admitted: [&[(&str, &str)]; 3] = [
             // A client that is not a browser.
             &[],

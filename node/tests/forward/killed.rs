@@ -90,7 +90,8 @@ async fn what_a_killed_owner_left_unanswered_is_unknown_and_safe_to_send_again()
     let outgoing = tokio_stream::wrappers::UnboundedReceiverStream::new(rx);
     let mut acks = member.signals().stream(outgoing).await.unwrap().into_inner();
     let mut receipts: HashMap<u64, v1::Receipt> = HashMap::new();
-    let (mut unknown, mut nothing_done) = (0, 0);
+    let mut unknown = 0;
+    let mut nothing_done = 0;
     let mut answered = 0;
     let all = async {
         while answered < signals.len() {

@@ -263,7 +263,8 @@ async fn recorded_signals_are_run_through_both_texts() {
     let mut client = members[1].journeys();
     let answer = client.replay(request.clone()).await.unwrap().into_inner();
     assert_eq!((answer.customers, answer.signals, answer.more), (12, 32, false), "{answer:?}");
-    let (live, text) = (answer.live.unwrap(), answer.text.unwrap());
+    let live = answer.live.unwrap();
+    let text = answer.text.unwrap();
     let here = |r: &v1::ReplayReport| r.stages.iter().map(|s| s.here).collect::<Vec<_>>();
     assert_eq!((live.started, live.active, here(&live)), (12, 4, vec![0, 4, 0]));
     assert_eq!((text.started, text.active, here(&text)), (12, 12, vec![0, 12, 0]));
@@ -304,7 +305,8 @@ async fn the_commands_do_the_same() {
         std::fs::write(&path, text).unwrap();
         path.display().to_string()
     };
-    let (one, tests) = (file("line.yaml", JOURNEY), file("line.test.yaml", TESTS));
+    let one = file("line.yaml", JOURNEY);
+    let tests = file("line.test.yaml", TESTS);
     let two = file("two.yaml", &JOURNEY.replacen("on: t.end", "on: t.stop", 1));
     let (exit, data, talk) = run(&["draft", "put", &one, "--actor", "ann"], &server).await;
     assert_eq!(exit, Exit::Done, "{talk}");

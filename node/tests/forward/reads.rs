@@ -80,7 +80,9 @@ async fn every_read_answers_through_another_node_as_at_the_owner() {
 async fn pages_begin_at_one_node_and_end_at_another() {
     let members = filled().await;
     for first in 0..2 {
-        let (mut ids, mut token, mut pages) = (Vec::new(), String::new(), 0);
+        let mut ids = Vec::new();
+        let mut token = String::new();
+        let mut pages = 0;
         loop {
             let request = v1::ListExecutionsRequest {
                 journey: "line".into(),
@@ -102,7 +104,9 @@ async fn pages_begin_at_one_node_and_end_at_another() {
         assert_eq!(ids.len(), CUSTOMERS);
         assert_eq!(ids.iter().collect::<BTreeSet<_>>().len(), CUSTOMERS);
 
-        let (mut found, mut token, mut pages) = (Vec::new(), String::new(), 0);
+        let mut found = Vec::new();
+        let mut token = String::new();
+        let mut pages = 0;
         loop {
             let request =
                 v1::ListUnmatchedRequest { page_size: 7, page_token: token, ..Default::default() };
@@ -143,7 +147,8 @@ async fn reports_are_equal_at_every_node() {
         members[1].journeys().report(request.clone()).await.ok()
     })
     .await;
-    let (here, there) = (here.into_inner(), there.into_inner());
+    let here = here.into_inner();
+    let there = there.into_inner();
     assert_eq!(here, there);
     assert_eq!(here.started, CUSTOMERS as u64);
     let listed = v1::ListJourneysRequest::default();

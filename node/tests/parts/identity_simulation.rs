@@ -125,8 +125,8 @@ impl World {
     async fn start_copies(&mut self) {
         let in_place = self.below(2) == 0;
         self.story += if in_place { ", a copy in place" } else { ", copies" };
-        let (folders, place) =
-            (&self.copies[self.below(self.copies.len())], self.below(self.nodes.len()));
+        let folders = &self.copies[self.below(self.copies.len())];
+        let place = self.below(self.nodes.len());
         let addresses: Vec<String> = if in_place {
             self.nodes[place].kill();
             vec![self.nodes[place].address.clone()]

@@ -64,7 +64,8 @@ impl Definition {
             patterns.iter_mut().for_each(|p| p.times.fill(None));
             let mut last: Option<(Step, usize)> = None;
             for (at, activity) in case.activities.iter().enumerate() {
-                let (meaning, time) = (&meanings[*activity as usize], case.times[at]);
+                let meaning = &meanings[*activity as usize];
+                let time = case.times[at];
                 // The first matching stage counts, but all patterns still advance.
                 let mut reached = meaning.stage;
                 for (stage, parts) in &meaning.parts {

@@ -228,7 +228,8 @@ impl Filter {
             all.push(converted(scope, wanted)?);
         }
         if let Some(span) = self.converted_at {
-            let (goals, times) = (scope.goals().ok_or(NEEDS_GOALS)?, span.resolve(&zone));
+            let goals = scope.goals().ok_or(NEEDS_GOALS)?;
+            let times = span.resolve(&zone);
             all.push(Box::new(move |case| {
                 goals.first(case).is_some_and(|at| times.contains(&case.times[at]))
             }));
@@ -237,7 +238,8 @@ impl Filter {
             all.push(Box::new(move |case| case.is_merged() == wanted));
         }
         if let Some(span) = self.exited {
-            let (exits, times) = (scope.exits(), span.resolve(&zone));
+            let exits = scope.exits();
+            let times = span.resolve(&zone);
             all.push(Box::new(move |case| {
                 exits.time(case).is_some_and(|time| times.contains(&time))
             }));
@@ -259,7 +261,8 @@ impl Cell {
     /// Finds the events of a case that the cell's metric counts.
     pub(crate) fn shares(&self, scope: Scope<'_>) -> Result<Shares, ReportError> {
         let zone = self.time_zone.clone().unwrap_or_else(|| scope.query.zone());
-        let (counting, metric) = (scope.query.cell_counting(self), self.metric);
+        let counting = scope.query.cell_counting(self);
+        let metric = self.metric;
         let axes = axes(scope, &self.at, &zone, counting.counts)?;
         let counter = Counter::new(scope, counting)?;
         let is_amount = matches!(metric, Metric::Value | Metric::Mean);
@@ -297,7 +300,8 @@ impl Cell {
     }
 
     fn conditions(&self, scope: Scope<'_>, all: &mut Vec<Condition>) -> Result<(), ReportError> {
-        let (shares, metric) = (self.shares(scope)?, self.metric);
+        let shares = self.shares(scope)?;
+        let metric = self.metric;
         all.push(Box::new(move |case| !shares(case).is_empty()));
         if metric == Metric::Dropped {
             all.push(scope.drop_offs());
@@ -336,7 +340,8 @@ impl Depth {
         };
         let walker = RefCell::new(Walker::new(scope, &funnel, mode)?);
         let axes = axes(scope, &self.at, &scope.query.zone(), Counts::Events)?;
-        let (split_at, step) = (self.split_at, depths.start().saturating_sub(1));
+        let split_at = self.split_at;
+        let step = depths.start().saturating_sub(1);
         let took = self.took.map(|Took { from_s, to_s }| {
             from_s.map_or(i64::MIN, micros)..to_s.map_or(i64::MAX, micros)
         });
@@ -376,8 +381,9 @@ impl CohortCell {
         };
         let follower = Follower::new(scope, &asked)?;
         let times = self.in_.resolve(&scope.query.zone());
-        let (active_in, converted_in, converted) =
-            (self.active_in, self.converted_in, self.converted);
+        let active_in = self.active_in;
+        let converted_in = self.converted_in;
+        let converted = self.converted;
         Ok(Box::new(move |case| {
             let Some(start) = follower.start(case) else {
                 return false;

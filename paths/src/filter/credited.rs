@@ -44,7 +44,8 @@ impl Credited {
             "`credited` needs the name of an attribution model, such as last_touch",
         ))?;
         let channel = self.channel.as_ref().map(|name| channels.number(scope.log, name));
-        let (all, share) = (self.all, self.share);
+        let all = self.all;
+        let share = self.share;
         let credit = move |touches: Vec<usize>| match channel {
             _ if all => Some(1.0),
             None => touches.is_empty().then_some(1.0),

@@ -142,7 +142,8 @@ fn conditions_are_combined() {
     let log = log(7);
     let all = log.cases() as u64;
     let count = |filter: Value| found(&log, filter).as_u64().expect("a number");
-    let (paid, left) = (json!({ "has": "paid" }), json!({ "has": "left" }));
+    let paid = json!({ "has": "paid" });
+    let left = json!({ "has": "left" });
     let both = count(json!([paid, left]));
     assert!(both > 0 && both < count(paid.clone()));
     assert_eq!(

@@ -252,7 +252,8 @@ impl Log {
     /// dropped entirely.
     pub(crate) fn without(&self, matches: impl Fn(&Case<'_>, usize) -> bool) -> Log {
         let mut kept = LogBuilder { activities: self.activities.clone(), ..LogBuilder::like(self) };
-        let (mut rows, columns) = (CaseRows::default(), self.columns());
+        let mut rows = CaseRows::default();
+        let columns = self.columns();
         self.each_row(|case, row| {
             let events = 0..case.times.len();
             if !events.clone().any(|at| matches(case, at)) {
@@ -297,10 +298,12 @@ impl Log {
                     rows.add(row.step(at));
                 }
             }
-            let (steps, seen) = (rows.steps.iter().copied(), Some(row.last_seen));
+            let steps = rows.steps.iter().copied();
+            let seen = Some(row.last_seen);
             cases.push(row.whose, row.path, steps, &rows.cells, seen);
         });
-        let (variables, values) = (self.variables.clone(), self.values.clone());
+        let variables = self.variables.clone();
+        let values = self.values.clone();
         Log::new(self.activities.clone(), variables, values, Arc::new(cases))
     }
 }

@@ -29,7 +29,8 @@ impl<R: BufRead> Values<R> {
             let line = self.line;
             let bytes = self.reader.fill_buf().map_err(|e| broken(line, &e))?;
             let blank = bytes.len() - bytes.trim_ascii_start().len();
-            let (end, next) = (bytes.is_empty(), bytes.get(blank).copied());
+            let end = bytes.is_empty();
+            let next = bytes.get(blank).copied();
             self.line += lines(&bytes[..blank]);
             self.reader.consume(blank);
             if end || next.is_some() {

@@ -51,7 +51,8 @@ impl<R: BufRead> Xes<R> {
     /// The file is truncated or is not valid XES. Reading cannot continue afterwards.
     pub fn next_event(&mut self) -> Result<Option<Event>, Error> {
         loop {
-            let (depth, line) = (self.markup.depth(), self.markup.line());
+            let depth = self.markup.depth();
+            let line = self.markup.line();
             let (tag, empty) = match self.markup.next()? {
                 Piece::Open(tag) => (tag, false),
                 Piece::Empty(tag) => (tag, true),

@@ -19,7 +19,8 @@ const VALUES: usize = 5;
 /// Lists the most recently active cases, breaking ties by name.
 pub(super) fn report(scope: Scope<'_>) -> Result<Cases, ReportError> {
     let Scope { log, query, .. } = scope;
-    let (listed, part) = (query.cases_top.unwrap_or(LISTED), query.cases_part);
+    let listed = query.cases_top.unwrap_or(LISTED);
+    let part = query.cases_part;
     let figure = Figure::new(scope)?;
     let mut newest: BTreeMap<(Reverse<i64>, usize), types::Case> = BTreeMap::new();
     let mut number = 0;

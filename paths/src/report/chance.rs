@@ -9,7 +9,8 @@ pub(super) fn of_counts(rows: &[[u64; 2]]) -> f64 {
         .iter()
         .fold([0.0, 0.0], |sums, row| [sums[0] + row[0] as f64, sums[1] + row[1] as f64]);
     let all = totals[0] + totals[1];
-    let (mut likelihood, mut kinds) = (0.0, 0_u32);
+    let mut likelihood = 0.0;
+    let mut kinds = 0_u32;
     for row in rows {
         let both = (row[0] + row[1]) as f64;
         kinds += u32::from(both > 0.0);
@@ -31,8 +32,11 @@ pub(super) fn of_times(a: &[i64], b: &[i64]) -> f64 {
     if a.is_empty() || b.is_empty() {
         return 1.0;
     }
-    let (size, other) = (a.len() as f64, b.len() as f64);
-    let (mut at, mut behind, mut apart) = (0, 0, 0.0_f64);
+    let size = a.len() as f64;
+    let other = b.len() as f64;
+    let mut at = 0;
+    let mut behind = 0;
+    let mut apart = 0.0_f64;
     while at < a.len() && behind < b.len() {
         let time = a[at].min(b[behind]);
         at += a[at..].partition_point(|one| *one <= time);
@@ -68,7 +72,8 @@ pub(super) fn holm(tests: &[f64], level: f64) -> Vec<bool> {
 
 /// The probability that a chi-square variable with these degrees of freedom exceeds `value`.
 fn chi_square(value: f64, degrees: u32) -> f64 {
-    let (half, free) = (value / 2.0, f64::from(degrees));
+    let half = value / 2.0;
+    let free = f64::from(degrees);
     if degrees > 200 {
         // Wilson-Hilferty approximation: the cube root of a chi-square variable is nearly normal.
         let spread = 2.0 / (9.0 * free);

@@ -37,7 +37,8 @@ impl Follower {
                 "cohorts: expected a `period` of day, week, month, quarter or year, and at most {MAX_PERIODS} `periods`"
             )));
         }
-        let (log, zone) = (scope.log, scope.query.zone());
+        let log = scope.log;
+        let zone = scope.query.zone();
         let start = Events::new(log, &asked.start.clone().unwrap_or_default());
         Ok(Follower {
             calendar: Calendar::new(asked.period, &zone),
@@ -177,7 +178,8 @@ impl<'a> Table<'a> {
             let pooled = self.cohorts.range(..=newest);
             pooled.map(|(_, cohort)| count(cohort)).sum()
         };
-        let (size, active) = (sum(&|c| c.size), sum(&|c| c.active_in[age]));
+        let size = sum(&|c| c.size);
+        let active = sum(&|c| c.active_in[age]);
         let has_goals = !self.scope.query.goals.is_empty();
         Some(RetentionPeriod {
             size,

@@ -119,7 +119,8 @@ impl Groups {
 }
 
 pub(super) fn report(scope: Scope<'_>, asked: &Compare) -> Result<Comparison, ReportError> {
-    let (log, goals) = (scope.log, scope.goals());
+    let log = scope.log;
+    let goals = scope.goals();
     let goals = goals.as_ref();
     let mut groups = Groups::new(scope, asked, goals)?;
     let cases = groups.cases;

@@ -91,7 +91,9 @@ pub(super) fn report(log: &Log, query: &query::Query) -> Conformance {
 
 /// A case's start, its end and each of its steps count as one check.
 fn edge_check(log: &Log, variants: &Variants, model: &Model, listed: usize) -> EdgeCheck {
-    let (mut checks, mut violations, mut conforming) = (0, 0, 0);
+    let mut checks = 0;
+    let mut violations = 0;
+    let mut conforming = 0;
     let mut bad_edges: BTreeMap<(Activity, Activity), u64> = BTreeMap::new();
     let mut bad_starts: BTreeMap<Activity, u64> = BTreeMap::new();
     let mut bad_ends: BTreeMap<Activity, u64> = BTreeMap::new();
@@ -148,7 +150,9 @@ fn alignment(variants: &Variants, model: &Model) -> Alignment {
     let empty = aligner.cost(&[]);
     let mut costs = Vec::with_capacity(variants.len());
     let mut histogram: BTreeMap<u64, u64> = BTreeMap::new();
-    let (mut all_costs, mut all_lengths, mut cases) = (0, 0, 0);
+    let mut all_costs = 0;
+    let mut all_lengths = 0;
+    let mut cases = 0;
     let mut fitness = 0.0;
     for variant in &variants.all {
         let cost = aligner.cost(&variant.path);

@@ -11,8 +11,10 @@ use std::collections::BTreeMap;
 const MOST_ACTIVITIES: usize = 60;
 
 pub(super) fn summary(log: &Log) -> Summary {
-    let (mut first, mut last) = (None, None);
-    let (mut ties, mut most) = (0_u64, 0);
+    let mut first = None;
+    let mut last = None;
+    let mut ties = 0_u64;
+    let mut most = 0;
     log.each(|case| {
         first = first.into_iter().chain(case.times.first().copied()).min();
         last = last.into_iter().chain(case.times.last().copied()).max();

@@ -113,9 +113,13 @@ fn each_with(log: &Log, name: &str, mut look: impl FnMut(&[Activity], usize)) {
 /// Whether a case takes the link of a report.
 pub(crate) fn takes(log: &Log, flow: &Flow) -> Condition {
     let (step, from, to) = &flow.link;
-    let (step, from, to) = (*step, log.number(from), log.number(to));
+    let step = *step;
+    let from = log.number(from);
+    let to = log.number(to);
     let anchor = flow.anchor.as_ref().and_then(|name| log.number(name));
-    let (start, end, report) = (log.start(), log.end(), flow.report);
+    let start = log.start();
+    let end = log.end();
+    let report = flow.report;
     Box::new(move |case| {
         let mut path: Vec<Activity> = Vec::with_capacity(case.activities.len() + 1);
         let anchored = || case.activities.iter().position(|a| Some(*a) == anchor);

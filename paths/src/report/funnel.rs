@@ -97,7 +97,8 @@ pub(super) fn grouped_late(scope: Scope<'_>, asked: &Funnel) -> Result<u64, Repo
         return Ok(0);
     };
     let mode = asked.mode.unwrap_or(FunnelMode::Loose);
-    let (mut walker, mut count) = (Walker::new(scope, asked, mode)?, 0);
+    let mut walker = Walker::new(scope, asked, mode)?;
+    let mut count = 0;
     scope.each(|case| {
         if walker.entries(case).all(|at| axis.code(case, at) != 0) {
             return;
@@ -227,7 +228,9 @@ impl Splitter<'_> {
     /// Visits a case's best attempt in each of its periods, and says whether that is in progress.
     fn attempts(&mut self, sides: &[&Side], mut visit: impl FnMut(&Case<'_>, &[usize], bool)) {
         let times = Vec::from_iter(sides.iter().copied().filter(|(axis, _)| axis.is_event_time()));
-        let (mut period_of, mut periods, mut steps) = (Vec::new(), Vec::new(), Vec::new());
+        let mut period_of = Vec::new();
+        let mut periods = Vec::new();
+        let mut steps = Vec::new();
         let walker = &mut self.walker;
         self.scope.each(|case| {
             period_of.resize(case.times.len(), 0);
@@ -246,7 +249,9 @@ impl Splitter<'_> {
 
     /// Lays out the codes that occur on an axis, overall or in any of the `periods`.
     fn side(&mut self, axis: Axis, periods: Option<&Side>) -> Side {
-        let (mut tally, mut number, split_at) = (Tally::new(&axis), 0, self.split_at);
+        let mut tally = Tally::new(&axis);
+        let mut number = 0;
+        let split_at = self.split_at;
         if axis.is_event_time() {
             self.scope.each(|case| tally.add_events(case, self.walker.entries(case), 0));
         } else {
@@ -267,7 +272,8 @@ impl Splitter<'_> {
 
     fn count(&mut self, sides: &[&Side]) -> Vec<Counts> {
         let size = sides.iter().map(|(_, layout)| layout.entries.len()).product();
-        let (mut counts, split_at) = (vec![self.empty.clone(); size], self.split_at);
+        let mut counts = vec![self.empty.clone(); size];
+        let split_at = self.split_at;
         if let [(axis, layout)] = sides
             && !axis.is_event_time()
         {

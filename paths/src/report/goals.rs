@@ -17,8 +17,11 @@ pub(super) fn dropoff(scope: Scope<'_>) -> BTreeMap<String, Dropoff> {
         in_progress: u64,
         dropped: u64,
     }
-    let (log, goals, exits) = (scope.log, scope.goals(), scope.known_exits());
-    let (goals, has_dropped) = (goals.as_ref(), scope.drop_offs());
+    let log = scope.log;
+    let goals = scope.goals();
+    let exits = scope.known_exits();
+    let goals = goals.as_ref();
+    let has_dropped = scope.drop_offs();
     let mut found = vec![Found::default(); log.names().len()];
     let mut distinct = Distinct::new(log);
     log.each(|case| {
@@ -51,7 +54,8 @@ pub(super) fn dropoff(scope: Scope<'_>) -> BTreeMap<String, Dropoff> {
 
 pub(super) fn conversion(log: &Log, goals: &Goals, query: &Query) -> Conversion {
     let mut first = vec![0_u64; log.names().len()];
-    let (mut times, mut cases) = (Vec::new(), 0);
+    let mut times = Vec::new();
+    let mut cases = 0;
     log.each(|case| {
         cases += u64::from(!case.is_merged());
         if let Some(at) = goals.first(case) {

@@ -25,8 +25,9 @@ pub(super) fn report(log: &Log) -> Intervals {
             waits.entry(pair).or_default().push(wait);
         }
     });
-    let (mut dfg_wait, mut overlapping, mut unclipped) =
-        (BTreeMap::new(), BTreeMap::new(), BTreeMap::new());
+    let mut dfg_wait = BTreeMap::new();
+    let mut overlapping = BTreeMap::new();
+    let mut unclipped = BTreeMap::new();
     for ((from, to), mut waits) in waits {
         let name = format!("{}\u{1f}{}", log.name(from), log.name(to));
         let mean = statistics(&mut waits).mean;

@@ -128,7 +128,8 @@ fn shown(whole: Scope<'_>, cuts: bool, merges: bool) -> Option<Log> {
     if !cuts && !merges && query.hide.is_empty() && query.model.is_none() {
         return None;
     }
-    let (visible, times) = (filter::visible(log, query), query.during.resolve(&query.zone()));
+    let visible = filter::visible(log, query);
+    let times = query.during.resolve(&query.zone());
     let is_shown = |case: &Case<'_>, at: usize| {
         let is_merged = merges && at > 0 && case.activities[at - 1] == case.activities[at];
         visible[case.activities[at] as usize]

@@ -119,7 +119,9 @@ impl Grid {
         varies: bool,
         place: impl Fn(&Case<'_>, usize) -> (usize, usize),
     ) -> Grid {
-        let (goals, exits, has_dropped) = (scope.goals(), scope.known_exits(), scope.drop_offs());
+        let goals = scope.goals();
+        let exits = scope.known_exits();
+        let has_dropped = scope.drop_offs();
         let mut grid = Grid {
             cells: vec![Cell::default(); (rows + 1) * (columns + 1)],
             rows,
@@ -131,7 +133,8 @@ impl Grid {
             audit: Audit::default(),
         };
         let per_event = varies || timings || counter.is_selective();
-        let (mut number, mut customers) = (0, Customers::default());
+        let mut number = 0;
+        let mut customers = Customers::default();
         scope.each(|case| {
             let mut events = counter.events(case).peekable();
             if events.peek().is_none() {
@@ -183,7 +186,8 @@ impl Grid {
         if cell.times == 0 {
             return None;
         }
-        let (cases, converted) = (u64::from(cell.cases.count), u64::from(cell.converted));
+        let cases = u64::from(cell.cases.count);
+        let converted = u64::from(cell.converted);
         let merged = u64::from(cell.merged);
         let mut found = PivotCell {
             times: cell.times,
@@ -225,13 +229,15 @@ pub(super) fn report(scope: Scope<'_>, asked: &Pivot) -> Result<types::Pivot, Re
     let zone = asked.time_zone.clone().unwrap_or_else(|| scope.query.zone());
     let counting = scope.query.pivot_counting();
     let axis = |by| Axis::new(scope, by, &zone, counting.counts);
-    let (row_axis, column_axis) = (axis(&asked.rows), asked.columns.as_ref().map(axis));
+    let row_axis = axis(&asked.rows);
+    let column_axis = asked.columns.as_ref().map(axis);
     let counter = Counter::new(scope, counting)?;
     let lay_out = |axis: &Axis, most| layout(scope, &counter, axis, asked.rank.as_ref(), most);
     let rows = lay_out(&row_axis, MAX_ROWS)?;
     let columns = column_axis.as_ref().map(|axis| lay_out(axis, MAX_COLUMNS));
     let columns = columns.transpose()?.unwrap_or_default();
-    let (height, width) = (rows.entries.len(), columns.entries.len());
+    let height = rows.entries.len();
+    let width = columns.entries.len();
     let varies = row_axis.is_per_event() || column_axis.as_ref().is_some_and(Axis::is_per_event);
     let timings = asked.timings.unwrap_or(true);
     let place = |case: &Case<'_>, at: usize| {
@@ -257,7 +263,8 @@ fn layout(
     rank: Option<&Rank>,
     most: usize,
 ) -> Result<Layout, ReportError> {
-    let (mut tally, mut number) = (Tally::new(axis), 0);
+    let mut tally = Tally::new(axis);
+    let mut number = 0;
     scope.each(|case| {
         number += 1;
         tally.add_events(case, counter.events(case).map(|counted| counted.located_by), number);

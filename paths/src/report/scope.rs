@@ -79,7 +79,8 @@ impl<'a> Scope<'a> {
     /// Tests whether a case has dropped off: it has ended without converting, and not through a merge. If nothing says when
     /// paths end, each ends at its last event.
     pub fn drop_offs(self) -> Condition {
-        let (goals, exits) = (self.goals(), self.known_exits());
+        let goals = self.goals();
+        let exits = self.known_exits();
         Box::new(move |case| {
             !case.is_merged()
                 && goals.as_ref().is_none_or(|goals| goals.first(case).is_none())

@@ -8,7 +8,8 @@ use std::collections::BTreeMap;
 pub(super) fn report(log: &Log, gap_s: f64) -> Sessions {
     let gap = (gap_s * 1e6) as i64;
     let mut durations = Vec::new();
-    let (mut most_events, mut most_sessions) = (0, 0);
+    let mut most_events = 0;
+    let mut most_sessions = 0;
     log.each(|case| {
         let before = durations.len();
         for session in case.times.chunk_by(|a, b| b - a <= gap) {

@@ -15,7 +15,8 @@ pub(crate) fn micros(seconds: f64) -> i64 {
 /// A number of millionths as a decimal.
 pub(super) fn decimal(micros: i128) -> f64 {
     let sign = if micros < 0 { "-" } else { "" };
-    let (whole, rest) = (micros.unsigned_abs() / 1_000_000, micros.unsigned_abs() % 1_000_000);
+    let whole = micros.unsigned_abs() / 1_000_000;
+    let rest = micros.unsigned_abs() % 1_000_000;
     let text = format!("{sign}{whole}.{rest:06}");
     text.parse().expect("digits around a point are a valid number")
 }
@@ -45,7 +46,8 @@ pub(super) fn statistics(durations: &mut [i64]) -> Timings {
 pub(super) fn timings(durations: &mut [i64]) -> Timings {
     if let Some(last) = durations.len().checked_sub(1) {
         // Nearest-rank percentiles need no extra selection, since each is one of the two ranks used for interpolation.
-        let (median, p95) = (last / 2, last * 95 / 100);
+        let median = last / 2;
+        let p95 = last * 95 / 100;
         let mut sorted = 0;
         for rank in [0, median, median + 1, p95, p95 + 1, last] {
             if (sorted..=last).contains(&rank) {

@@ -12,8 +12,11 @@ pub(super) fn report(scope: Scope<'_>) -> Result<Totals, ReportError> {
     let goals = scope.goals();
     let mut durations = Vec::new();
     let mut customers = Customers::default();
-    let (mut events, mut converted, mut not_numeric) = (0_u64, 0_u64, 0_u64);
-    let (mut sum, mut merged) = (Sum::default(), 0);
+    let mut events = 0_u64;
+    let mut converted = 0_u64;
+    let mut not_numeric = 0_u64;
+    let mut sum = Sum::default();
+    let mut merged = 0;
     let mut range: Option<(i128, i128)> = None;
     scope.each(|case| {
         let counted = counter.events(case).count() as u64;

@@ -17,7 +17,8 @@ pub(super) fn report(scope: Scope<'_>, asked: &Volume) -> Result<types::Volume, 
     bounds.dedup();
     let slot = |time: i64| bounds.partition_point(|bound| *bound <= time);
     let mut counts = vec![[0_u64; 3]; bounds.len() + 1];
-    let (goals, exits) = (scope.goals(), scope.exits());
+    let goals = scope.goals();
+    let exits = scope.exits();
     let mut open = 0_u64;
     scope.each(|case| {
         counts[slot(case.times[0])][0] += 1;

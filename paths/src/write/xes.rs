@@ -77,7 +77,8 @@ impl<W: Write> Xes<W> {
             Kind::Float => "float",
             Kind::Bool => "boolean",
         };
-        let (key, text) = (for_xml(key), for_xml(&text));
+        let key = for_xml(key);
+        let text = for_xml(&text);
         let values = [("key", &*key), ("value", &*text)];
         let element = BytesStart::new(name).with_attributes(values);
         self.out.write_event(Xml::Empty(element))

@@ -285,7 +285,8 @@ fn check_volume(paths: Vec<Path>, zone: &str, after: i64) {
 
 /// Totals of the events between two days, which are written without an offset.
 fn check_totals(paths: Vec<Path>, zone: &str) {
-    let (from, to) = ("2026-01-10", "2026-03-01");
+    let from = "2026-01-10";
+    let to = "2026-03-01";
     let sample = Sample::new(paths, zone, json!({ "during": { "from": from, "to": to } }));
     let events = |path: &Path| -> BTreeMap<usize, usize> {
         let events = path.events.iter().enumerate();

@@ -99,7 +99,8 @@ fn pivot(config: &Value, found: &Value) -> Figures {
 }
 
 fn funnel(config: &Value, found: &Value) -> Figures {
-    let (asked, found) = (&config["funnel"], &found[0]);
+    let asked = &config["funnel"];
+    let found = &found[0];
     let depth = json!({
         "steps": asked["steps"], "window_s": asked["window_s"], "split_at": asked["split_at"],
         "strict": asked["mode"] == "strict",

@@ -11,7 +11,8 @@ const ORIGIN: i64 = 1_767_225_600;
 fn log(events: impl IntoIterator<Item = (i64, &'static str, i64)>) -> Log {
     let mut log = LogBuilder::default();
     for (case, activity, seconds) in events {
-        let (case, time) = (&case.to_string(), (ORIGIN + seconds) * 1_000_000);
+        let case = &case.to_string();
+        let time = (ORIGIN + seconds) * 1_000_000;
         log.add(&Event { case, activity, time, start: None }).expect("no reserved name");
     }
     log.build()
@@ -81,7 +82,8 @@ fn drift_notices_a_step_that_stops_despite_a_stray_event() {
 fn a_time_axis_holds_a_year_of_days_and_a_remainder() {
     let log = log([(1, "a", 0), (2, "a", 10 * DAY), (3, "a", 200 * DAY), (4, "a", 499 * DAY)]);
     let found = make("pivot", &log, json!({ "pivot": { "rows": "activity", "columns": "day" } }));
-    let (columns, cells) = (&found["columns"], &found["all"]["cells"]);
+    let columns = &found["columns"];
+    let cells = &found["all"]["cells"];
     assert_eq!(
         (&columns[0]["key"], &columns[399]["key"]),
         (&json!("2026-04-11"), &json!("2027-05-15"))

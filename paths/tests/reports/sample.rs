@@ -84,7 +84,8 @@ impl Sample {
             log.set(case, path.events[0].1 * 1_000_000, 0, path.amount);
             log.set(case, path.events[0].1 * 1_000_000, 1, path.plan);
             for (activity, time) in &path.events {
-                let (activity, time) = (NAMES[*activity], time * 1_000_000);
+                let activity = NAMES[*activity];
+                let time = time * 1_000_000;
                 log.add(&Event { case, activity, time, start: None }).expect("no reserved name");
             }
         }

@@ -79,7 +79,8 @@ impl Writer {
     /// Fills in the length of everything from `start` on, for which one byte was left before it.
     #[inline]
     fn set_length(&mut self, start: usize) {
-        let (mut place, mut length) = (start - 1, self.0.len() - start);
+        let mut place = start - 1;
+        let mut length = self.0.len() - start;
         while length >= 0x80 {
             self.0.insert(place, length as u8 | 0x80);
             (place, length) = (place + 1, length >> 7);

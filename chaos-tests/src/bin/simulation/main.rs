@@ -216,12 +216,14 @@ fn run(args: &Args, first: u64) -> anyhow::Result<Bad> {
     let mut sum = SimulationCounts::default();
     let mut worst = Vec::new();
     let began = Instant::now();
-    let (hunting, mut worlds) = (put_back(args), 0u32);
+    let hunting = put_back(args);
+    let mut worlds = 0u32;
     let seeds = first..first.saturating_add(args.count);
     for plan in seeds.flat_map(|seed| plans(args, seed)) {
         let seed = plan.seed;
         worlds += 1;
-        let (mut bad, mut words) = (Bad::Not, Vec::new());
+        let mut bad = Bad::Not;
+        let mut words = Vec::new();
         match once(&plan) {
             Err(why) => (bad, words) = (Bad::Crash, vec![why]),
             Ok(ended) => {

@@ -51,7 +51,8 @@ pub async fn run(args: &Args) -> Result<bool> {
     let begun = Instant::now();
     let count = args.actions;
     let mut chance = chance::chance("actions")?;
-    let (mut sent, mut interruptions) = (0, 0);
+    let mut sent = 0;
+    let mut interruptions = 0;
     // Send the webhooks in one round per kill, and kill the owner partway through each round. Otherwise, a fast machine could
     // deliver all of them before the first kill.
     for round in 1..=args.kills {

@@ -89,7 +89,8 @@ fn cards() -> [Vec<wire::PathReportRequest>; 2] {
         ..Default::default()
     };
     let funnel = json!({ "steps": ["web.visited", "shop.added", "shop.paid"], "mode": "loose" });
-    let (amount, country) = ("signal.data.amount", "signal.data.country");
+    let amount = "signal.data.amount";
+    let country = "signal.data.country";
     let by_country = json!({
         "pivot": { "rows": "vars.country", "timings": false },
         "variables": { "amount": amount, "country": country },
@@ -179,7 +180,8 @@ pub async fn run(args: &Args) -> Result<bool> {
     row("First load of the six cards without variables", load(&client, &plain).await?.1)?;
     row("First load of the two cards with variables", load(&client, &with_data).await?.1)?;
     let all = [plain, with_data].concat();
-    let (mut changed, mut unchanged) = (Vec::new(), Vec::new());
+    let mut changed = Vec::new();
+    let mut unchanged = Vec::new();
     for first in (args.customers..total).step_by(100) {
         send(&client, first..first + 100).await?;
         changed.push(load(&client, &all).await?.1);
@@ -216,7 +218,8 @@ async fn latency(args: &Args, client: &Client, cards: &[wire::PathReportRequest]
     while loads.is_empty() || busy.elapsed() < period {
         loads.push(load(client, cards).await?.1);
     }
-    let (before, during) = (times(&ticks, quiet, busy).1, times(&ticks, busy, Instant::now()).1);
+    let before = times(&ticks, quiet, busy).1;
+    let during = times(&ticks, busy, Instant::now()).1;
     ticks.finish().await?;
     say(format_args!(
         "At {} signals per second, the dashboard takes {}. Signal p99 is {before:.1?} without it and {during:.1?} with it, a ratio of {:.2}.",

@@ -44,7 +44,9 @@ pub async fn run(args: &Args) -> Result<bool> {
     // Frequent checkpoints imitate weeks of traffic, in which a checkpoint rarely has two signals for one customer.
     let mut server =
         Server::start(args.cluster.setup().env("SOJOURN_CHECKPOINT__EVERY_SECONDS", "2")).await?;
-    let (client, mut chance, signals) = (server.client()?, chance::of(1), args.thousands * 1_000);
+    let client = server.client()?;
+    let mut chance = chance::of(1);
+    let signals = args.thousands * 1_000;
     client.publish(JOURNEY, "trial").await?;
     for _ in 0..args.thousands {
         let mut pending = Vec::new();
@@ -62,7 +64,8 @@ pub async fn run(args: &Args) -> Result<bool> {
         let bytes = bytes_in(&server.data().join(part))?;
         say(format_args!("{part}: {} MB, {} B a signal", bytes / 1_000_000, bytes / signals))?;
     }
-    let (place, begun) = (server.scratch().join("backups"), Instant::now());
+    let place = server.scratch().join("backups");
+    let begun = Instant::now();
     let backup =
         server.commands().json(&["backup", "now", "--to", &place.display().to_string()]).await?;
     say(format_args!(

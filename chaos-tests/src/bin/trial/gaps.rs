@@ -115,7 +115,8 @@ pub async fn open_loop(kills: u32, setup: Setup) -> Result<Killed> {
     let mut cluster = Cluster::start(3, setup).await?;
     cluster.client()?.publish(JOURNEY, "trial").await?;
     let rate = measure(&args, &cluster).await? / 2.0;
-    let (plan, about) = (args.plan(Pace::Rate(rate), "open"), "open loop");
+    let plan = args.plan(Pace::Rate(rate), "open");
+    let about = "open loop";
     let series = series(kills, &mut cluster, plan, about, &mut chance).await?;
     cluster.verify().await.context("after all kills")?;
     let mut gaps: Vec<Duration> = series.kills.iter().map(|k| k.gap).collect();

@@ -88,7 +88,8 @@ pub async fn run(args: &Args) -> Result<bool> {
             };
             let begun = Instant::now();
             let came = once(args, incident, &part, seed).await;
-            let (words, took) = (incident.words(), shown(begun.elapsed()));
+            let words = incident.words();
+            let took = shown(begun.elapsed());
             let about = format!("{words}, {time} of {}", args.times);
             let run = format!("SOJOURN_SEED={seed}, {took}, {}", load()?);
             match came {

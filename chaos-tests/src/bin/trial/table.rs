@@ -172,7 +172,8 @@ impl Page {
 
     /// Adds a row. `values` has this build's result, followed by that of the `--against` build if there is one.
     fn row(&mut self, what: &str, values: &[f64], target: Target) -> Result<()> {
-        let (ours, theirs) = (values.first().copied(), values.get(1).copied());
+        let ours = values.first().copied();
+        let theirs = values.get(1).copied();
         let ratio = ours.zip(theirs).map(|(ours, theirs)| ours / theirs);
         let target = match target {
             Target::None => None,

@@ -23,7 +23,8 @@ pub fn check(history: &History, finals: &Finals) -> Vec<String> {
             if let Err(error) = acted(&name, execution, &entries, &got, finals.ahead) {
                 broken.push(format!("effects: {error:#}"));
             }
-            let (mut owed, mut ended) = (BTreeSet::new(), BTreeMap::new());
+            let mut owed = BTreeSet::new();
+            let mut ended = BTreeMap::new();
             for (number, _, what) in events(&entries) {
                 match what {
                     What::Action(action) if action.kind == "webhook" => {

@@ -65,7 +65,8 @@ pub fn history(attempts: Vec<Attempt>) -> History {
 
 fn record(place: usize, cause: cause::Cause, what: What) -> TimelineEntry {
     // Events are numbered from 0, and log positions from 1.
-    let (number, index) = (place as u64, place as u64 + 1);
+    let number = place as u64;
+    let index = place as u64 + 1;
     TimelineEntry {
         position: Some(Position { shard: 0, index }),
         decision: match &cause {

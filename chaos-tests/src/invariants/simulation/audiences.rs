@@ -313,7 +313,8 @@ fn once(timeline: &[Entry]) -> Option<String> {
     if timeline.iter().any(|e| matches!(e, Entry::StrayStart)) {
         return Some("an execution started without a notice or a date".to_owned());
     }
-    let (mut seen, mut entered) = (BTreeSet::<(&str, &str)>::new(), BTreeSet::new());
+    let mut seen = BTreeSet::<(&str, &str)>::new();
+    let mut entered = BTreeSet::new();
     timeline.iter().find_map(|entry| {
         if matches!(entry, Entry::Adopted) {
             // A merge brings in the other record's pending notices. If both records changed at the same instant, such a notice
@@ -336,7 +337,8 @@ fn once(timeline: &[Entry]) -> Option<String> {
 
 /// Checks that the renewal date never fired early, and that it did fire if it was in the future when it was set.
 fn dates(timeline: &[Entry], end: &RangeInclusive<Time>) -> Option<String> {
-    let (mut armed, mut has_fired) = (None, false);
+    let mut armed = None;
+    let mut has_fired = false;
     for entry in timeline {
         match entry {
             Entry::Sent(Sent { renews: Some(renews), at, .. }) => {

@@ -45,7 +45,8 @@ fn listing(observed: &Observed, history: &History, broken: &mut Vec<String>) {
     let Some(listed_at) = records.position(|record| record.as_ref().is_some_and(is_listed)) else {
         return;
     };
-    let (mut started, mut ended) = (BTreeSet::new(), BTreeSet::new());
+    let mut started = BTreeSet::new();
+    let mut ended = BTreeSet::new();
     let decisions = history.decisions.iter();
     for decision in decisions.filter(|decision| decision.catalog < listed_at as u64) {
         for part in &decision.parts {

@@ -247,7 +247,8 @@ impl Clients {
 impl Simulation {
     /// Until the faults end, sometimes sends a signal, merges two customers or saves an audience.
     pub(in crate::simulation) fn audiences_step(&mut self) {
-        let (now, rate) = (self.now, self.plan.audiences * 1_000);
+        let now = self.now;
+        let rate = self.plan.audiences * 1_000;
         let is_on = rate > 0 && now < self.plan.fault_phase * 1_000;
         let Some(Common { catalog, exchange, .. }) =
             self.common.as_ref().filter(|_| is_on).cloned()
@@ -284,7 +285,9 @@ impl Simulation {
 
 async fn merge(exchange: Arc<Exchange>, (from, into): (u64, u64), number: u64) {
     let by = By { actor: "operator".to_owned(), reason: "simulation".to_owned() };
-    let (from, into, id) = (identifier(0, from), identifier(0, into), number.to_string());
+    let from = identifier(0, from);
+    let into = identifier(0, into);
+    let id = number.to_string();
     let mut router = Router::new(&*exchange, WORKSPACE, Instant::now() + DEADLINE);
     // The result can be ignored, because the checker reads it from history.
     let _ = router.merge(&settings(), (&from, &into), by, &id).await;

@@ -38,7 +38,8 @@ impl Simulation {
         else {
             return;
         };
-        let (backups, record) = (self.backups.clone(), self.record.clone());
+        let backups = self.backups.clone();
+        let record = self.record.clone();
         node.spawn(async move {
             if let Err(why) = back_up(&shard, &backups, pause).await {
                 record.fail(format!("a backup of {group} can be restored: {why}"));
@@ -58,7 +59,8 @@ async fn back_up(shard: &Shard, backups: &Mutex<Backups>, pause: Duration) -> Re
     else {
         return Ok(());
     };
-    let (mut history, mut state) = (Vec::new(), Vec::new());
+    let mut history = Vec::new();
+    let mut state = Vec::new();
     let last = loop {
         // Leave time for checkpoints, purges and changes of owner between pages.
         tokio::time::sleep(pause).await;

@@ -167,7 +167,8 @@ impl Simulation {
         operator.coordinator = Some((node.id, node.life()));
         let own = operator.generation.fetch_add(1, Ordering::Relaxed) + 1;
         for lists in [true, false] {
-            let (common, generation) = (common.clone(), operator.generation.clone());
+            let common = common.clone();
+            let generation = operator.generation.clone();
             node.spawn(async move {
                 while generation.load(Ordering::Relaxed) == own {
                     if lists {

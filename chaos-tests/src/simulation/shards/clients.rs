@@ -104,7 +104,8 @@ impl Simulation {
     ) -> Option<usize> {
         let common = self.common.clone()?;
         let books = common.books;
-        let (looks, repeats) = (self.dice.once_in(6), self.dice.once_in(4));
+        let looks = self.dice.once_in(6);
+        let repeats = self.dice.once_in(4);
         // Half of the calls go to the newest customers, and a quarter to two permanently busy ones. After the faults, half of the
         // customers are left idle.
         let calm = self.now >= self.plan.fault_phase * 1_000;

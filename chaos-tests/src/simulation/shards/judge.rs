@@ -5,7 +5,8 @@ use crate::invariants::simulation as promises;
 
 /// Returns the violations. `complete` says that the shards finished all their pending work.
 pub fn judge(books: &Books, finals: &Finals, bounds: &Bounds, complete: bool) -> Vec<String> {
-    let (calls, sent) = (books.calls(), books.all_sent());
+    let calls = books.calls();
+    let sent = books.all_sent();
     let mut broken = Vec::new();
     broken.extend(promises::one_chain::check(finals));
     broken.extend(promises::decided_once::check(finals));
@@ -25,7 +26,8 @@ pub fn judge(books: &Books, finals: &Finals, bounds: &Bounds, complete: bool) ->
 
 /// How many timers fired, and how many actions were settled.
 pub fn count(finals: &Finals) -> (u64, u64) {
-    let (mut fired, mut settled) = (0, 0);
+    let mut fired = 0;
+    let mut settled = 0;
     let customers = finals.values().flat_map(|all| all.values());
     for event in customers.flat_map(|c| c.lines.iter().flat_map(|line| &line.events)) {
         fired += u64::from(matches!(event.what, ObservedEvent::Fired(_)));

@@ -143,7 +143,8 @@ impl Simulation {
                 node.spawn((request.handle)(running.shard.clone()));
             }
         }
-        let (clients, rate) = (&mut self.linking, self.plan.merges * 1_000);
+        let clients = &mut self.linking;
+        let rate = self.plan.merges * 1_000;
         if rate == 0
             || self.now >= self.plan.fault_phase * 1_000
             || clients.dice.below(rate) >= STEP
@@ -156,7 +157,8 @@ impl Simulation {
         let family = (self.now / NEW_FAMILY).saturating_sub(clients.dice.below(2));
         clients.commands += 1;
         let id = clients.commands.to_string();
-        let (one, other) = (clients.any_identifier(family), clients.any_identifier(family));
+        let one = clients.any_identifier(family);
+        let other = clients.any_identifier(family);
         let by = By { actor: "operator".to_owned(), reason: "simulation".to_owned() };
         match clients.dice.below(30) {
             0 => node.spawn(back_up(exchange, self.plan.shards, self.record.clone())),
@@ -222,7 +224,8 @@ impl Simulation {
 }
 
 async fn send(records: Crashing, signal: v1::Signal) {
-    let (id, opts_out) = (signal.id.clone(), !signal.attributes.is_empty());
+    let id = signal.id.clone();
+    let opts_out = !signal.attributes.is_empty();
     let Ok((_, input)) = Input::signal(WORKSPACE, signal) else {
         return;
     };
@@ -253,7 +256,8 @@ async fn back_up(exchange: Arc<Exchange>, shards: u64, record: Arc<Record>) {
         let pause = |shard: Arc<Shard>| async move { Some(export::pause_merges(&shard).await) };
         before.push(exchange.call_once(group, pause).await);
     }
-    let (mut after, mut records) = (Vec::new(), Vec::new());
+    let mut after = Vec::new();
+    let mut records = Vec::new();
     for group in groups {
         let mark = |shard: Arc<Shard>| async move {
             let confirmed = shard.group.read_index(Instant::now() + DEADLINE).await;

@@ -68,7 +68,9 @@ impl ActionRunner for Endpoint {
         Box::pin(async move {
             let calm = self.calm.load(Ordering::Relaxed);
             let draw = Rng.draw();
-            let (kind, there, back) = (draw % 8, draw >> 8 & 0xff, draw >> 16 & 0xff);
+            let kind = draw % 8;
+            let there = draw >> 8 & 0xff;
+            let back = draw >> 16 & 0xff;
             let micros = |n: u64| Duration::from_micros(n * if calm { 20 } else { 400 });
             tokio::time::sleep(micros(there)).await;
             let taken = calm || kind > 1;

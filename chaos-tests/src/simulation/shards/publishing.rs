@@ -74,7 +74,8 @@ impl Simulation {
     /// Schedules new catalog changes, and delivers those that are due to the running nodes.
     pub(in crate::simulation) fn learn(&mut self) {
         let Some(common) = &self.common else { return };
-        let (now, catalog) = (self.now, common.catalog.clone());
+        let now = self.now;
+        let catalog = common.catalog.clone();
         let position = catalog.state().position;
         if std::mem::replace(&mut self.publishing.announced, position) < position {
             for id in 1..=self.plan.nodes {

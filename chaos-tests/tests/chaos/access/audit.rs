@@ -136,7 +136,8 @@ fn resealed(mut lines: Vec<String>) -> Vec<String> {
 async fn an_audit_export_with_a_changed_or_removed_row_fails_verification() -> Result<()> {
     let setup = Setup::default().env("SOJOURN_LOG", "warn,sojourn::audit=info");
     let server = Server::start(setup).await?;
-    let (client, cli) = (server.client()?, server.commands());
+    let client = server.client()?;
+    let cli = server.commands();
     publish(&client, JOURNEY).await?;
     operate(&client, "customer", 3).await?;
     let file = export_verifies(&server).await?;
@@ -239,7 +240,8 @@ async fn a_grant_in_one_workspace_shows_only_its_audit_rows_including_refusals_a
     guarded.workspace("acme").await?;
     let admin = guarded.token("acme", "admin").await?;
     let viewer = guarded.token("acme", "viewer").await?;
-    let (root, acme) = (guarded.admin()?, guarded.client(&admin)?.with_workspace("acme"));
+    let root = guarded.admin()?;
+    let acme = guarded.client(&admin)?.with_workspace("acme");
     for client in [&root, &acme] {
         publish(client, JOURNEY).await?;
         operate(client, client.workspace(), 1).await?;
@@ -265,7 +267,8 @@ async fn a_grant_in_one_workspace_shows_only_its_audit_rows_including_refusals_a
             own.iter().filter(|row| row.operation == operation && row.outcome == outcome);
         matching.next_back().with_context(|| format!("no {operation} {outcome} in {own:#?}"))
     };
-    let (hold, read) = (find("Executions.Hold", "ok")?, find("Customers.Get", "ok")?);
+    let hold = find("Executions.Hold", "ok")?;
+    let read = find("Customers.Get", "ok")?;
     ensure!(
         hold.actor.starts_with("admin")
             && hold.via == "token"

@@ -42,7 +42,8 @@ async fn no_call_fails_while_a_token_file_is_rotated() -> Result<()> {
     let client = builder.deadline(Duration::from_secs(30)).connect().await?;
     publish(&client, JOURNEY).await?;
 
-    let (sent, is_done) = (Cell::new(0_u32), Cell::new(false));
+    let sent = Cell::new(0_u32);
+    let is_done = Cell::new(false);
     let calling = async {
         while !is_done.get() {
             let id = sent.get().to_string();

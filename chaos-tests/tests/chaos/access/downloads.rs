@@ -12,7 +12,8 @@ use sojourn_client::{Client, Error};
 
 /// Pages through the suppression list without announcing a download, and returns the number of entries.
 async fn page_through(client: &Client) -> Result<usize, Error> {
-    let (mut count, mut page_token) = (0, String::new());
+    let mut count = 0;
+    let mut page_token = String::new();
     loop {
         let request =
             ListSuppressionsRequest { page_size: 1_000, page_token, ..Default::default() };

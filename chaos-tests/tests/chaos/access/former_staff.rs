@@ -33,7 +33,8 @@ stages:
 async fn emails_tasks_and_reports_stop_when_a_colleague_leaves() -> Result<()> {
     let relay = MailRelay::listen(0).await?;
     let guarded = Guarded::start_with(1, with_relay(Setup::default(), &relay.url())).await?;
-    let (root, admin) = (guarded.root.as_str(), guarded.admin()?);
+    let root = guarded.root.as_str();
+    let admin = guarded.admin()?;
     let run = async |line: &str| command(&guarded, root, line).await;
     let join = async || {
         let mut request = invitation("default", ADA, "standard");
@@ -57,7 +58,8 @@ async fn emails_tasks_and_reports_stop_when_a_colleague_leaves() -> Result<()> {
 
     let hers = || relay.got().iter().filter(|mail| mail.to.eq_ignore_ascii_case(ADA)).count();
     let lead = async |name: &str, is_sent: bool| {
-        let (who, before) = (customer(name), hers());
+        let who = customer(name);
+        let before = hers();
         let created = signal("lead.created", &who, name)
             .attributes(&json!({ "manager_email": ADA, "email": "lead@example.org" }))?;
         send(&admin, created).await?;

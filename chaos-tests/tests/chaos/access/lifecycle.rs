@@ -48,7 +48,9 @@ async fn a_released_cluster_stays_open_until_access_is_enabled() -> Result<()> {
     let kept = Path::new(env!("CARGO_MANIFEST_DIR")).join("fixtures/57cc7a0/data.tar.gz");
     tar::Archive::new(GzDecoder::new(std::fs::File::open(kept)?)).unpack(server.data())?;
     server.again().await?;
-    let (open, cli, ann) = (server.client()?, server.commands(), customer("ann"));
+    let open = server.client()?;
+    let cli = server.commands();
+    let ann = customer("ann");
     send(&open, signal("a.b", &ann, "before")).await?;
     let create = ["account", "create", "early", "--profile", "sender"];
     says(&cli.ends(1, &create).await?, "upgrade --finish")?;
@@ -188,7 +190,8 @@ async fn rotation_loses_no_call_and_revocation_reaches_every_node() -> Result<()
 
     // Without a majority, tokens and the socket still work, but nothing can be changed.
     guarded.cluster.kill(1)?;
-    let (server, root) = (guarded.server(), guarded.root.as_str());
+    let server = guarded.server();
+    let root = guarded.root.as_str();
     says(&guarded.ends(root, 0, &["whoami"]).await?, "service account root")?;
     says(&guarded.ends(&spare, 1, &["whoami"]).await?, "revoked")?;
     says(&socket(server).ends(0, &["whoami"]).await?, "local administrator")?;
@@ -205,7 +208,8 @@ async fn a_restore_keeps_accounts_and_tokens_unless_it_is_told_not_to() -> Resul
         .env("SOJOURN_BACKUP__TO", &place)
         .env("SOJOURN_BACKUP__EVERY_SECONDS", "1");
     let guarded = Guarded::start_with(1, setup).await?;
-    let (admin, guarded_at) = (guarded.admin()?, crate::support::now());
+    let admin = guarded.admin()?;
+    let guarded_at = crate::support::now();
     let backup = until("a scheduled backup is made", WHOLE, async || {
         let last = admin.cluster_status().await?.last_backup;
         Ok(last.filter(|backup| backup.at > guarded_at + 1_000_000))

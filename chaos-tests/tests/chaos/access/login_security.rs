@@ -64,8 +64,10 @@ async fn enable_codes(ada: &Client) -> Result<(String, Vec<String>)> {
 #[tokio::test]
 async fn one_time_codes_work_once_and_can_be_required_and_reset() -> Result<()> {
     let guarded = Guarded::start().await?;
-    let (root, visitor) = (guarded.admin()?, anonymous(&guarded)?);
-    let (ada, bob) = (join(&guarded, ADA).await?, join(&guarded, "bob@example.com").await?);
+    let root = guarded.admin()?;
+    let visitor = anonymous(&guarded)?;
+    let ada = join(&guarded, ADA).await?;
+    let bob = join(&guarded, "bob@example.com").await?;
     let require = UpdateLoginPolicyRequest { require_codes: Some(true), ..Default::default() };
     assert_eq!(cause(ada.update_login_policy(require).await), "locks_out");
     let (key, recovery) = enable_codes(&ada).await?;
@@ -80,8 +82,8 @@ async fn one_time_codes_work_once_and_can_be_required_and_reset() -> Result<()> 
         tokio::join!(login(PASSWORD, &next), login(PASSWORD, &next)).into();
     twice.sort();
     assert_eq!(twice, ["not refused", "wrong_one_time_code"]);
-    let (home, typed) =
-        (tempfile::tempdir()?, format!("{PASSWORD}\n{}", recovery[0].to_uppercase()));
+    let home = tempfile::tempdir()?;
+    let typed = format!("{PASSWORD}\n{}", recovery[0].to_uppercase());
     for exit in [0, 1] {
         terminal(guarded.server(), home.path(), &typed, exit, "login ada@example.com").await?;
     }
@@ -129,7 +131,8 @@ async fn an_emailed_reset_link_works_once_and_still_needs_a_code() -> Result<()>
         .env("SOJOURN_EMAIL__RELAY", &relay.url())
         .env("SOJOURN_EMAIL__FROM", "sojourn@example.org");
     let guarded = Guarded::start_with(1, setup).await?;
-    let (visitor, ada) = (anonymous(&guarded)?, join(&guarded, ADA).await?);
+    let visitor = anonymous(&guarded)?;
+    let ada = join(&guarded, ADA).await?;
     let (_, recovery) = enable_codes(&ada).await?;
     let emailed_code = async |count: usize| {
         let mail =

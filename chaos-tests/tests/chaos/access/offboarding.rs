@@ -33,7 +33,8 @@ pub async fn trail(guarded: &Guarded, flags: &str) -> Result<String> {
 async fn nothing_of_a_removed_person_keeps_working_and_the_trail_still_names_them() -> Result<()> {
     // With two nodes, some requests are forwarded and some tasks are on the other node.
     let guarded = Guarded::start_with(2, Setup::default()).await?;
-    let (root, admin) = (guarded.root.as_str(), guarded.admin()?);
+    let root = guarded.root.as_str();
+    let admin = guarded.admin()?;
     let as_root = async |line: &str| command(&guarded, root, line).await;
     let dashboard = guarded.server().scratch().join("sales.yaml");
     std::fs::write(&dashboard, "dashboard: sales\ntitle: Sales\n")?;

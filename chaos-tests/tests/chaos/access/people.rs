@@ -118,8 +118,10 @@ async fn from_browser(
 #[tokio::test]
 async fn the_first_administrator_invites_a_colleague_on_the_command_line() -> Result<()> {
     let guarded = Guarded::start().await?;
-    let (server, homes) = (guarded.server(), tempfile::tempdir()?);
-    let (kim, ada) = (homes.path().join("kim"), homes.path().join("ada"));
+    let server = guarded.server();
+    let homes = tempfile::tempdir()?;
+    let kim = homes.path().join("kim");
+    let ada = homes.path().join("ada");
     let file = server.data().join("first-administrator");
     let first =
         until("the first code", WAIT, async || Ok(std::fs::read_to_string(&file).ok())).await?;

@@ -59,7 +59,8 @@ impl Rpc {
 
 /// Parses each RPC's access rule from the registrations, keyed by lower-case service name and method name.
 fn rules() -> HashMap<(&'static str, &'static str), &'static str> {
-    let (mut service, mut rules) = ("", HashMap::new());
+    let mut service = "";
+    let mut rules = HashMap::new();
     for line in REGISTRATIONS.lines().map(str::trim) {
         let Some((left, right)) = line.split_once(" => ") else {
             continue;
@@ -97,7 +98,8 @@ fn rpcs() -> Result<Vec<Rpc>> {
     let files = || set.file.iter().filter(|f| f.package() == "sojourn.v1");
     let messages = files().flat_map(|file| &file.message_type);
     let messages = messages.map(|m| (format!(".sojourn.v1.{}", m.name()), m));
-    let (messages, rules) = (messages.collect::<HashMap<_, _>>(), rules());
+    let messages = messages.collect::<HashMap<_, _>>();
+    let rules = rules();
     let mut rpcs = Vec::new();
     for service in files().flat_map(|file| &file.service) {
         for method in service.method.iter().filter(|_| service.name() != "Echo") {
@@ -164,7 +166,8 @@ async fn every_row_holds() -> Result<()> {
 
     let unknown = || Some((Code::Unauthenticated, "no_credentials"));
     let denied = |reason: &'static str| Some((Code::PermissionDenied, reason));
-    let (rpcs, mut failures) = (rpcs()?, Vec::new());
+    let rpcs = rpcs()?;
+    let mut failures = Vec::new();
     for rpc in &rpcs {
         let name = rpc.path.trim_start_matches("/sojourn.v1.");
         ensure!(PUBLIC.contains(&name) == (rpc.rule == "Public"), "update PUBLIC for {name}");

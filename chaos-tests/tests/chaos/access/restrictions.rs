@@ -18,7 +18,8 @@ async fn a_restricted_workspace_reaches_only_its_allowed_destinations() -> Resul
     let other = MockApi::start(|_| (200, json!({ "access_token": "access" }))).await?;
     let port = |url: &str| url.rsplit(':').next().unwrap_or_default().to_owned();
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await?;
-    let (redirecting, target) = (listener.local_addr()?, other.url.clone());
+    let redirecting = listener.local_addr()?;
+    let target = other.url.clone();
     let router =
         axum::Router::new().fallback(move || std::future::ready(Redirect::temporary(&target)));
     let server = tokio::spawn(async move { drop(axum::serve(listener, router).await) });
@@ -102,7 +103,8 @@ stages:
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_restricted_workspace_sends_email_only_from_its_allowed_senders() -> Result<()> {
     const REFUSED: &str = "may not send email from";
-    let (shop, files) = (Shop::open(Setup::default()).await?, Files::new()?);
+    let shop = Shop::open(Setup::default()).await?;
+    let files = Files::new()?;
     let put = async |name: &str, text: &str| {
         let file = files.write("template.md", text)?;
         shop.run(&["template", "put", name, &file]).await

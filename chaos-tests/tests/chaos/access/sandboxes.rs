@@ -99,14 +99,17 @@ async fn nothing_leaves_a_sandbox_even_when_a_node_is_killed() -> Result<()> {
     for kind in ActionKind::ALL {
         says(EVERYTHING, &format!("- {kind}:"))?;
     }
-    let (relay, endpoint) = (MailRelay::listen(0).await?, Hook::listen(b"").await?);
+    let relay = MailRelay::listen(0).await?;
+    let endpoint = Hook::listen(b"").await?;
     let mut cluster = Cluster::start(3, with_relay(Setup::default(), &relay.url())).await?;
-    let (real, cli) = (cluster.client()?, cluster.commands());
+    let real = cluster.client()?;
+    let cli = cluster.commands();
     let sandbox = real.with_workspace("rehearsal");
     cli.ends(0, &["workspace", "create", "rehearsal", "--sandbox"]).await?;
     install(&real, endpoint.url()).await?;
     install(&sandbox, endpoint.url()).await?;
-    let (real_calls, leaked_calls) = (worker(&real), worker(&sandbox));
+    let real_calls = worker(&real);
+    let leaked_calls = worker(&sandbox);
 
     order(&sandbox, "ada").await?;
     settled(&sandbox, "ada").await?;
@@ -160,7 +163,8 @@ async fn nothing_leaves_a_sandbox_even_when_a_node_is_killed() -> Result<()> {
 async fn a_sandbox_stays_one_and_forgets_erased_customers() -> Result<()> {
     let endpoint = Hook::listen(b"").await?;
     let mut server = Server::start(Setup::default().many_checkpoints()).await?;
-    let (real, cli) = (server.client()?, server.commands());
+    let real = server.client()?;
+    let cli = server.commands();
     let sandbox = real.with_workspace("rehearsal");
     cli.ends(0, &["workspace", "create", "rehearsal", "--sandbox"]).await?;
     install(&sandbox, endpoint.url()).await?;
@@ -211,7 +215,8 @@ async fn member(guarded: &Guarded, name: &str, profiles: &[(&str, &str)]) -> Res
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_copy_is_a_draft_and_needs_permission_in_both_workspaces() -> Result<()> {
-    let (guarded, endpoint) = (Guarded::start().await?, Hook::listen(b"").await?);
+    let guarded = Guarded::start().await?;
+    let endpoint = Hook::listen(b"").await?;
     let create = ["workspace", "create", "rehearsal", "--sandbox"];
     guarded.ends(&guarded.root, 0, &create).await?;
     let real = guarded.admin()?;

@@ -64,7 +64,8 @@ async fn deliver(url: &str, secret: &str) -> Result<u16> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn stored_secrets_are_used_and_survive_a_rotation_but_are_never_revealed() -> Result<()> {
-    let (files, api) = (Files::new()?, MockApi::start(|_| (200, Value::Null)).await?);
+    let files = Files::new()?;
+    let api = MockApi::start(|_| (200, Value::Null)).await?;
     let with_keys = |file: &str| {
         let setup = Setup::default().env("SOJOURN_SECRETS__KEY_FILE", &files.path(file));
         let log = "info,sojourn_engine=debug,sojourn_node_runtime=debug,sojourn_node_admin=debug";
@@ -77,7 +78,8 @@ async fn stored_secrets_are_used_and_survive_a_rotation_but_are_never_revealed()
     files.write("first.key", OLD_KEY)?;
     let first = Server::start(with_keys("first.key")).await?;
     let mut cluster = Cluster::grow(first, 2, with_keys("second.key")).await?;
-    let (cli, client) = (cluster.node(1).commands(), cluster.client()?);
+    let cli = cluster.node(1).commands();
+    let client = cluster.client()?;
     let [token, new_token, signing, sender] =
         ["token", "new-token", "signing", "sender"].map(|what| format!("{what}-{MARKER}"));
 
@@ -160,7 +162,8 @@ async fn stored_secrets_are_used_and_survive_a_rotation_but_are_never_revealed()
     delivery_gets(&sender, 200).await?;
 
     // Pulled definition files contain the names of secrets, but not their values.
-    let (pulled, backup) = (files.path("pulled"), files.path("backup"));
+    let pulled = files.path("pulled");
+    let backup = files.path("backup");
     run(&cli, 0, &format!("pull {pulled}")).await?;
     let endpoint = std::fs::read_to_string(files.path("pulled/endpoints/api.yaml"))?;
     says(&endpoint, "stored: token")?;

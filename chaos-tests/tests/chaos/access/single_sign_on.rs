@@ -141,10 +141,8 @@ async fn people_follow_their_provider_through_changes_of_address_and_groups() ->
 
     // A code works once, and only in the browser that asked for it.
     let claims = || ada("lovelace@example.com", &["marketing"]);
-    let (own, foreign) = (
-        provider.authorize(&guarded, claims()).await?,
-        provider.authorize(&guarded, claims()).await?,
-    );
+    let own = provider.authorize(&guarded, claims()).await?;
+    let foreign = provider.authorize(&guarded, claims()).await?;
     let forged = FinishLoginRequest { secret: own.secret.clone(), ..foreign.clone() };
     assert_refused(finish(&guarded, forged).await, "not started in this browser");
     let injected = FinishLoginRequest { code: foreign.code, ..own.clone() };

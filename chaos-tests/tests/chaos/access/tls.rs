@@ -111,7 +111,8 @@ async fn both_ports_require_tls_and_pick_up_new_certificates() -> Result<()> {
 #[tokio::test]
 #[ignore = "slow"]
 async fn a_cluster_switches_to_tls_one_node_at_a_time() -> Result<()> {
-    let (ca, addresses) = (Authority::new("nodes")?, Addresses::free());
+    let ca = Authority::new("nodes")?;
+    let addresses = Addresses::free();
     let files = ca.issue(&addresses.grpc.ip().to_string())?;
     let config = ca.pem().with_file_name("sojourn.toml");
     std::fs::write(&config, "")?;
@@ -211,7 +212,8 @@ async fn commands_work_inside_a_worker(
 
 #[tokio::test]
 async fn a_client_certificate_identifies_a_service_account() -> Result<()> {
-    let (ca, clients) = (Authority::new("servers")?, Authority::new("clients")?);
+    let ca = Authority::new("servers")?;
+    let clients = Authority::new("clients")?;
     let (setup, own) = ca.server()?;
     let setup = setup
         .env("SOJOURN_ACCESS__ENABLED", "true")
@@ -346,7 +348,8 @@ async fn a_stopping_node_lingers_after_it_reports_that_it_is_not_ready() -> Resu
     })
     .await?;
     for number in 0..20 {
-        let (new_connection, id) = (server.client()?, number.to_string());
+        let new_connection = server.client()?;
+        let id = number.to_string();
         send(&new_connection, signal("web.signup", &customer(&id), &id)).await?;
     }
     assert!(server.lives());

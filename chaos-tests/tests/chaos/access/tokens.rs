@@ -51,7 +51,8 @@ async fn token_from(guarded: &Guarded, by: &str, command: &str) -> Result<String
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_application_sends_only_its_own_sources_and_only_while_it_is_enabled() -> Result<()> {
     let guarded = Guarded::start().await?;
-    let (root, ann) = (guarded.root.as_str(), customer("ann"));
+    let root = guarded.root.as_str();
+    let ann = customer("ann");
     publish(&guarded.admin()?, ORDER).await?;
     let create = words("account create shop --profile application --source shop,till");
     guarded.ends(root, 0, &create).await?;
@@ -122,8 +123,8 @@ async fn cloud_events_get_the_workspace_and_source_of_their_token() -> Result<()
     guarded.workspace("acme").await?;
     let acme = guarded.admin()?.with_workspace("acme");
     publish(&acme, ORDER).await?;
-    let (shop, crm) =
-        (new_token(&acme, "shop", "sender").await?, new_token(&acme, "crm", "sender").await?);
+    let shop = new_token(&acme, "shop", "sender").await?;
+    let crm = new_token(&acme, "crm", "sender").await?;
     let headers = [("content-type", "application/cloudevents+json")];
     for (token, source, duplicate) in
         [(&shop, "web", false), (&shop, "web", true), (&shop, "app", false), (&crm, "web", false)]
@@ -219,7 +220,8 @@ async fn a_token_expires_with_its_streams_and_rotation_never_extends_it() -> Res
 async fn ids_and_page_tokens_of_one_workspace_find_nothing_in_another() -> Result<()> {
     let guarded = Guarded::start().await?;
     guarded.workspace("acme").await?;
-    let (ann, acme) = (customer("ann"), guarded.admin()?.with_workspace("acme"));
+    let ann = customer("ann");
+    let acme = guarded.admin()?.with_workspace("acme");
     let outsider = guarded.token("default", "admin").await?;
     let other = guarded.client(&outsider)?;
     publish(&acme, ORDER).await?;
@@ -232,7 +234,8 @@ async fn ids_and_page_tokens_of_one_workspace_find_nothing_in_another() -> Resul
         until("a task exists", WHOLE, async || Ok(acme.tasks("", "", 10).await?.tasks.pop()));
     let task = task.await?.id;
 
-    let (by_id, command) = (ExecutionRef::Id(id.clone()), Command::new("eve", "curious"));
+    let by_id = ExecutionRef::Id(id.clone());
+    let command = Command::new("eve", "curious");
     let timeline = Box::pin(other.timeline(by_id.clone(), Read::default())).next().await;
     for (what, error) in [
         ("get", other.get(&by_id, Read::default()).await.err()),

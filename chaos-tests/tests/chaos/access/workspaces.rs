@@ -35,7 +35,8 @@ async fn names(cli: &Cli) -> Result<Vec<Value>> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn settings_are_validated_and_survive_a_kill() -> Result<()> {
     let mut server = Server::start(Setup::default().many_checkpoints()).await?;
-    let (client, cli) = (server.client()?, server.commands());
+    let client = server.client()?;
+    let cli = server.commands();
     publish(&client.with_workspace("by-journey"), TRIAL).await?;
     let viewed = signal("page.viewed", &customer("ada"), "1");
     send(&client.with_workspace("by-signal"), viewed).await?;
@@ -86,7 +87,9 @@ async fn a_released_data_folder_lists_its_workspaces_before_the_upgrade_is_finis
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_deleted_workspace_stops_at_once_and_can_be_restored_for_30_days() -> Result<()> {
     let server = Server::start(Setup::default().with_faults()).await?;
-    let (client, cli, ada) = (server.client()?, server.commands(), customer("ada"));
+    let client = server.client()?;
+    let cli = server.commands();
+    let ada = customer("ada");
     let acme = client.with_workspace("acme");
     for workspace in [&client, &acme] {
         publish(workspace, TRIAL).await?;

@@ -50,7 +50,8 @@ async fn a_trial_hides_secrets_and_obeys_everything_that_stops_a_message() -> Re
     ensure!(api.requests("").is_empty());
 
     let text = bench.run(0, &format!("{CREATE} --json")).await?;
-    let (tried, sent): (Value, _) = (serde_json::from_str(&text)?, api.requests("").remove(0));
+    let tried: Value = serde_json::from_str(&text)?;
+    let sent = api.requests("").remove(0);
     ensure!(sent.line == "POST /T0/hidden-part-of-url/v1/portal/sessions");
     ensure!(sent.body == r#"{"a":1}"# && tried["request"]["body"] == sent.body);
     ensure!(tried["request"]["headers"]["webhook-id"] == sent.header("webhook-id"));

@@ -55,7 +55,8 @@ impl Receiver {
     async fn start(cli: &Cli, flags: &str) -> Result<Receiver> {
         let is_down = Arc::new(AtomicBool::new(false));
         let accepted = Arc::<parking_lot::Mutex<Vec<_>>>::default();
-        let (down, kept) = (is_down.clone(), accepted.clone());
+        let down = is_down.clone();
+        let kept = accepted.clone();
         let api = MockApi::start(move |request| {
             if down.load(Ordering::Relaxed) {
                 return (500, json!({ "echo": request.body }));
@@ -88,7 +89,8 @@ impl Receiver {
     async fn until(&self, stream: &str, count: usize) -> Result<Vec<Value>> {
         let what = format!("{count} events of {stream}");
         let waited = until(&what, WHOLE, async || {
-            let (mut events, mut seen) = (self.all(stream), BTreeSet::new());
+            let mut events = self.all(stream);
+            let mut seen = BTreeSet::new();
             events.retain(|event| seen.insert(event["id"].to_string()));
             Ok(Some(events).filter(|events| events.len() >= count))
         });
@@ -130,7 +132,8 @@ async fn status(
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_stream_is_filtered_signed_paused_and_rewound() -> Result<()> {
     let bench = Bench::start().await?;
-    let (client, cli) = (&bench.client, &bench.server.commands());
+    let client = &bench.client;
+    let cli = &bench.server.commands();
     let key = "the stream's signing key";
     let secret = format!("whsec_{}", base64(key.as_bytes()));
     bench.files.write("default/signing", &secret)?;
@@ -169,7 +172,8 @@ async fn a_stream_is_filtered_signed_paused_and_rewound() -> Result<()> {
     ensure!(ended.iter().filter(|e| e["imported"] == true).count() == 2);
     ensure!(ended.contains(&events[3]), "an event has one ID everywhere");
     let request = &sink.api.requests("POST")[0];
-    let (id, time) = (request.header("webhook-id"), request.header("webhook-timestamp"));
+    let id = request.header("webhook-id");
+    let time = request.header("webhook-timestamp");
     let signed = format!("{id}.{time}.{}", request.body);
     let signature = base64(&hmac_sha256(key.as_bytes(), signed.as_bytes()));
     ensure!(request.header("webhook-signature") == format!("v1,{signature}"));

@@ -85,7 +85,8 @@ fn code<T: std::fmt::Debug>(answer: Result<T, sojourn_client::Error>) -> Result<
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_manual_retry_after_a_crash_keeps_the_idempotency_key() -> Result<()> {
     let (mut server, hook, client) = begun(SCORE, Setup::default()).await?;
-    let (who, other) = (customer("ann"), customer("bob"));
+    let who = customer("ann");
+    let other = customer("bob");
     for one in [&who, &other] {
         send(&client, signal("a.start", one, "s")).await?;
     }
@@ -222,7 +223,8 @@ async fn skipping_a_failed_action_lets_the_journey_continue() -> Result<()> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_ended_execution_keeps_failed_actions_until_they_are_resolved() -> Result<()> {
     let (mut server, hook, client) = begun(GOODBYE, Setup::default().many_checkpoints()).await?;
-    let (ann, bob) = (customer("ann"), customer("bob"));
+    let ann = customer("ann");
+    let bob = customer("bob");
     for who in [&ann, &bob] {
         send(&client, signal("g.start", who, "1")).await?;
         send(&client, signal("g.leave", who, "2")).await?;

@@ -38,7 +38,8 @@ async fn every_operation_of_every_preset_makes_the_documented_request() -> Resul
 
     let presets = bench.client.presets().await?;
     for preset in presets.into_iter().filter(|preset| preset.outgoing) {
-        let (name, expected) = (&preset.name, &calls[preset.name.as_str()]);
+        let name = &preset.name;
+        let expected = &calls[preset.name.as_str()];
         let mut command =
             format!("integration add {name} --url {} {}", api.url, text(&expected["flags"]));
         let is_outgoing_only = command.contains("--only outgoing");
@@ -95,7 +96,8 @@ async fn every_operation_of_every_preset_makes_the_documented_request() -> Resul
     // HubSpot's temporary errors do not fail the action.
     for status in [423, 477] {
         *response.lock() = (status, json!({ "message": "Try again" }));
-        let (who, seen) = (customer(&format!("busy{status}")), api.requests("").len());
+        let who = customer(&format!("busy{status}"));
+        let seen = api.requests("").len();
         send(&bench.client, signal("hubspot_create.go", &who, "1")).await?;
         api.until("", seen + 1).await?;
         *response.lock() = (200, json!({ "id": "7" }));
@@ -187,7 +189,8 @@ async fn a_custom_preset_is_added_updated_and_removed() -> Result<()> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_integration_needs_the_permissions_of_its_parts() -> Result<()> {
-    let (files, api) = (Files::new()?, MockApi::start(|_| (200, Value::Null)).await?);
+    let files = Files::new()?;
+    let api = MockApi::start(|_| (200, Value::Null)).await?;
     let guarded = Guarded::start_with(1, files.setup()).await?;
     let narrow = guarded.token_with("default", &["endpoints.read", "endpoints.write"]).await?;
     let admin = guarded.token("default", "admin").await?;

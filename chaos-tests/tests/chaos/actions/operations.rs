@@ -110,7 +110,8 @@ async fn one_token_refresh_serves_all_waiting_calls() -> Result<()> {
         if request.line == "POST /token" {
             let n = issued.fetch_add(1, SeqCst);
             *current.lock() = format!("Bearer access-{n}");
-            let (access, refresh) = (format!("access-{n}"), format!("rotated-{n}"));
+            let access = format!("access-{n}");
+            let refresh = format!("rotated-{n}");
             return (
                 200,
                 json!({ "access_token": access, "refresh_token": refresh, "expires_in": 3600 }),
@@ -230,7 +231,8 @@ stages:
 async fn updates_of_one_record_keep_their_order_across_journeys_and_a_crash() -> Result<()> {
     let is_failing = Arc::new(AtomicBool::new(true));
     let written = Arc::new(Mutex::new(Vec::new()));
-    let (failing, log) = (is_failing.clone(), written.clone());
+    let failing = is_failing.clone();
+    let log = written.clone();
     let api = MockApi::start(move |request| {
         let body: Value = serde_json::from_str(&request.body).unwrap_or_default();
         let status = body["fields"]["status"].as_str().unwrap_or_default().to_owned();
@@ -267,7 +269,8 @@ async fn updates_of_one_record_keep_their_order_across_journeys_and_a_crash() ->
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_guarded_workspace_can_use_only_its_own_secrets() -> Result<()> {
-    let (files, api) = (Files::new()?, MockApi::start(|_| (200, Value::Null)).await?);
+    let files = Files::new()?;
+    let api = MockApi::start(|_| (200, Value::Null)).await?;
     let other_api = MockApi::start(|_| (200, Value::Null)).await?;
     files.write("default/own", "secret-own")?;
     let foreign = files.write("default_2/key", "secret-foreign")?;

@@ -114,7 +114,8 @@ async fn a_gone_endpoint_stays_disabled_across_restarts_until_it_is_saved() -> R
     put(&client, hook.url(), once()).await?;
     taken(&hook, &["bob"]).await?;
     let again = Command::new("ann", "the receiver is back");
-    let (there, number) = (ExecutionRef::Id(ann.id), ann.failed[0].number);
+    let there = ExecutionRef::Id(ann.id);
+    let number = ann.failed[0].number;
     client.retry_action(&there, number, false, &again).await?;
     taken(&hook, &["ann"]).await?;
     until_state(&client, "it is as ever", |s| !s.disabled && s.failures == 0).await?;
@@ -159,7 +160,8 @@ async fn a_signing_secret_can_be_rotated_without_downtime() -> Result<()> {
     let file = tempfile::NamedTempFile::new()?;
     let path = file.path().to_str().context("a path")?.to_owned();
     // These are "secrets" and "the new one" in Base64.
-    let (old, new) = ("whsec_c2VjcmV0cw==", "whsec_dGhlIG5ldyBvbmU=");
+    let old = "whsec_c2VjcmV0cw==";
+    let new = "whsec_dGhlIG5ldyBvbmU=";
     std::fs::write(&path, old)?;
     let signed = Endpoint { secret_file: path.clone(), ..once() };
     let (_server, hook, client) = begun(signed).await?;

@@ -25,7 +25,8 @@ stages: [{ stage: issued, enter: [{ webhook: { to: vouchers } }], end: done }]
 async fn a_stalled_disk_repeats_no_webhook() -> Result<()> {
     let setup = Setup { shards: 1, ..Setup::default() };
     let server = Server::start(setup.with_faults().env("SOJOURN_LOG", "warn")).await?;
-    let (hook, client) = (Hook::listen(b"").await?, server.client()?);
+    let hook = Hook::listen(b"").await?;
+    let client = server.client()?;
     let endpoint = Endpoint {
         name: "vouchers".into(),
         url: hook.url().into(),
@@ -60,7 +61,8 @@ async fn an_owner_that_was_cut_off_forwards_its_result() -> Result<()> {
     let setup = Setup { shards: 1, ..Setup::default() };
     let cluster = Cluster::with_links(3, with_relay(setup, &relay.url())).await?;
     cluster.whole(3).await?;
-    let (client, ann) = (cluster.client()?, customer("ann"));
+    let client = cluster.client()?;
+    let ann = customer("ann");
     publish(&client, OFFER).await?;
     relay.stall(Some(Step::End));
     let address = json!({ "email": "ann@example.org" });

@@ -37,7 +37,9 @@ pub async fn tasks(cli: &Cli, queue: &str, count: usize) -> Result<Vec<Value>> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_outcome_is_previewed_checked_and_recorded_with_its_notes() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
-    let (client, cli, ann) = (server.client()?, server.commands(), customer("ann"));
+    let client = server.client()?;
+    let cli = server.commands();
+    let ann = customer("ann");
     publish(&client, SALE).await?;
     send(&client, signal("s.asked", &ann, "asked")).await?;
     let task = tasks(&cli, "sales", 1).await?.remove(0);
@@ -62,7 +64,9 @@ async fn an_outcome_is_previewed_checked_and_recorded_with_its_notes() -> Result
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_purchase_cancels_one_task_and_marks_the_other() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
-    let (client, cli, bob) = (server.client()?, server.commands(), customer("bob"));
+    let client = server.client()?;
+    let cli = server.commands();
+    let bob = customer("bob");
     publish(&client, SALE).await?;
     send(&client, signal("s.asked", &bob, "asked")).await?;
     tasks(&cli, "sales", 1).await?;

@@ -70,7 +70,8 @@ async fn a_trace_follows_its_signal_through_retries_a_crash_and_a_hold() -> Resu
         event
     };
     let batch = json!({ "signals": [json("batch", ""), json("own", &trace(3))] });
-    let (api, cloud) = ("application/json", "application/cloudevents+json");
+    let api = "application/json";
+    let cloud = "application/cloudevents+json";
     for (path, media, body) in [
         ("api/v1/signals/send", api, json!({ "signal": json("header", "") })),
         ("api/v1/signals/send-batch", api, batch),
@@ -101,7 +102,8 @@ async fn a_trace_follows_its_signal_through_retries_a_crash_and_a_hold() -> Resu
         has_trace(&crm, step, &expected).await?;
     }
 
-    let (client, cli) = (server.client()?, server.commands());
+    let client = server.client()?;
+    let cli = server.commands();
     let target = ["--customer", "id=none", "--journey", "traced"];
     let command = |verb| [&["execution", verb, "--reason", "test"], &target[..]].concat();
     cli.ends(0, &command("hold")).await?;

@@ -45,7 +45,8 @@ customer: { crm: body.crm, visitor: body.visitor }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_card_depends_neither_on_when_it_was_saved_nor_on_how_events_arrived() -> Result<()> {
-    let (server, folder) = (Server::start(Setup::default()).await?, tempfile::tempdir()?);
+    let server = Server::start(Setup::default()).await?;
+    let folder = tempfile::tempdir()?;
     let client = server.client()?;
     for seed in 0..2 {
         let names = ["early", "late", "file", "hook", "upload"].map(|name| format!("{name}{seed}"));
@@ -63,8 +64,8 @@ async fn a_card_depends_neither_on_when_it_was_saved_nor_on_how_events_arrived()
         let mut uploads =
             ["crm", "visitor"].map(|name| (name, "id,who,type,time,amount,source\n".to_owned()));
         let mut rng = StdRng::seed_from_u64(seed);
-        let (mut signals, mut csv) =
-            (Vec::new(), "id,crm,visitor,type,time,amount,source\n".to_owned());
+        let mut signals = Vec::new();
+        let mut csv = "id,crm,visitor,type,time,amount,source\n".to_owned();
         for id in 0..60 {
             let person = rng.random_range(0..8);
             let (identifiers, cells) = match rng.random_range(0..5) {

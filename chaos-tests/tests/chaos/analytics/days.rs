@@ -36,7 +36,8 @@ async fn totals(client: &Client) -> Result<[u64; 4]> {
 #[ignore = "slow"]
 async fn days_start_at_midnight_in_the_time_zone_and_survive_a_restart() -> Result<()> {
     let mut cluster = Cluster::start(3, Setup::default().many_checkpoints()).await?;
-    let (client, cli) = (cluster.client()?, cluster.commands());
+    let client = cluster.client()?;
+    let cli = cluster.commands();
     publish(&client, SALE).await?;
     let midnight = now() / DAY * DAY - 5 * DAY;
     let times = [-DAY - 20 * HOUR, -10 * HOUR, -1, 0, HOUR];

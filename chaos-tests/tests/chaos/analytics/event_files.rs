@@ -85,7 +85,8 @@ fn activity() -> impl Strategy<Value = String> {
 #[ignore = "slow"]
 async fn a_server_reports_what_the_file_does_for_any_activity_names() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
-    let (cli, dir) = (server.commands(), TempDir::new()?);
+    let cli = server.commands();
+    let dir = TempDir::new()?;
     let logs = (
         prop::collection::vec((0..4_usize, activity(), 0..20_usize), 2..40),
         0..3,
@@ -144,7 +145,9 @@ async fn a_server_reports_what_the_file_does_for_any_activity_names() -> Result<
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn rows_keep_the_types_and_ids_that_release_57cc7a0_gave_them() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
-    let (cli, dir, client) = (server.commands(), TempDir::new()?, server.client()?);
+    let cli = server.commands();
+    let dir = TempDir::new()?;
+    let client = server.client()?;
     let released = [
         ("Create Fine", "Create_Fine", "row-145e15249a8c7031e996e913"),
         ("Créer l'amende", "Creer_l_amende", "row-894a79d3966d03845933b1b9"),
@@ -173,7 +176,8 @@ async fn rows_keep_the_types_and_ids_that_release_57cc7a0_gave_them() -> Result<
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn exports_with_the_newest_row_first_are_imported_correctly() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
-    let (cli, dir) = (server.commands(), TempDir::new()?);
+    let cli = server.commands();
+    let dir = TempDir::new()?;
     let rows = "user,ordered,paid\n1,2026-03-03,2026-03-03\n1,2026-03-02,2026-03-02\n1,2026-03-01,2026-03-01\n";
     let file = write(&dir, "orders.csv", rows)?;
     let flags = "--customer user=user --stage-column ordered --stage-column paid --time-zone UTC";
@@ -211,7 +215,8 @@ async fn an_order_keeps_its_first_row(cli: &Cli, dir: &TempDir) -> Result<()> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_later_export_of_deals_adds_only_the_stages_reached_since() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
-    let (cli, dir) = (server.commands(), TempDir::new()?);
+    let cli = server.commands();
+    let dir = TempDir::new()?;
     let header = "Record ID,Amount,Date entered New,Date entered Won\n";
     let flags =
         ["--customer", "deal=Record ID", "--stage-column", "Date entered *", "--time-zone", "UTC"];
@@ -249,7 +254,8 @@ async fn a_later_export_of_deals_adds_only_the_stages_reached_since() -> Result<
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn missing_values_are_reported_by_cause_and_can_be_named() -> Result<()> {
-    let (cli, dir) = (Cli::of("http://127.0.0.1:1"), TempDir::new()?);
+    let cli = Cli::of("http://127.0.0.1:1");
+    let dir = TempDir::new()?;
     let rows = "user,step,time,amount\nNA,a,2026031409,n/a\nNULL,a,202603140900,NaN\n(not set),a,20260314090000,1\n\
                 ,a,2026-03-14,1\n1.23457E+17,a,2026-03-14,1\n1.5E+20,a,2026-03-14,1\n";
     let file = write(&dir, "log.csv", rows)?;

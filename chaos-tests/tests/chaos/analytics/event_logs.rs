@@ -89,7 +89,8 @@ async fn a_server_reports_as_the_file_does() -> Result<()> {
         let of_server = run(&asked).await?;
         ensure!(of_file == of_server, "{of_file}\n{of_server}");
     }
-    let (definition, journey) = (write("d.yaml", DEFINITION)?, write("j.yaml", JOURNEY)?);
+    let definition = write("d.yaml", DEFINITION)?;
+    let journey = write("j.yaml", JOURNEY)?;
     let elsewhere = r#"{ "not": { "vars": { "land": "NL" } } }"#;
     for (flag, file, filter) in
         [("--definition", &definition, elsewhere), ("--model", &journey, "{}")]

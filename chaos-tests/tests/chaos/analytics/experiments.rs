@@ -126,7 +126,8 @@ async fn groups_and_results_survive_new_shares_and_a_killed_node() -> Result<()>
 
     let found = periods(&client).await?;
     ensure!(found.len() == 2, "{found:?}");
-    let (first, second) = (&found[0], &found[1]);
+    let first = &found[0];
+    let second = &found[1];
     ensure!(counts(first) == [(control.len(), 10), (discount.len(), 100)], "{first:?}");
     ensure!(first.winner == "discount" && !first.current && !first.sample_mismatch, "{first:?}");
     let newcomers: usize = counts(second).iter().map(|group| group.0).sum();
@@ -156,8 +157,10 @@ async fn groups_and_results_survive_new_shares_and_a_killed_node() -> Result<()>
     tell(&client, "shop.refunded", 1, &control[..2]).await?;
     let printed = cli.json(&command).await?;
     let periods = &printed["experiments"][0]["periods"];
-    let (revenue, refunds) = (&periods[0]["metrics"][0], &periods[0]["metrics"][1]);
-    let (held_out, offered) = (control.len(), discount.len());
+    let revenue = &periods[0]["metrics"][0];
+    let refunds = &periods[0]["metrics"][1];
+    let held_out = control.len();
+    let offered = discount.len();
     ensure!(
         totals(revenue) == json!([[held_out, 3, 1, 612.5], [offered, 1, 0, 100.0]])
             && totals(refunds) == json!([[held_out, 2, 0, 2.0], [offered, 0, 0, 0.0]])
@@ -199,7 +202,8 @@ async fn one_signal_that_takes_two_runs_through_a_split_counts_the_customer_once
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn merged_customers_keep_the_earlier_group() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
-    let (client, cli) = (server.client()?, server.commands());
+    let client = server.client()?;
+    let cli = server.commands();
     cli.ends(0, &["identity", "put", "id", "device"]).await?;
     publish(&client, &measured(50)).await?;
     let pick = |name: &str, held_out: bool| {
@@ -249,11 +253,13 @@ async fn merged_customers_keep_the_earlier_group() -> Result<()> {
 #[tokio::test]
 async fn a_simulation_draws_the_groups_of_its_workspace() -> Result<()> {
     let dir = tempfile::tempdir()?;
-    let (journey, input) = (dir.path().join("trial.yaml"), dir.path().join("in.csv"));
+    let journey = dir.path().join("trial.yaml");
+    let input = dir.path().join("in.csv");
     let everyone = names(0..500);
     std::fs::write(&journey, trial(50))?;
     std::fs::write(&input, format!("who\n{}\n", everyone.join("\n")))?;
-    let (journey, input) = (journey.to_string_lossy(), input.to_string_lossy());
+    let journey = journey.to_string_lossy();
+    let input = input.to_string_lossy();
     let mapping = "--id who --customer id=who --type-const trial.started --source web";
     for workspace in ["default", "shop"] {
         let mut command = vec!["simulate", &*journey, "--input", &*input];
@@ -290,8 +296,10 @@ async fn expect_share(client: &Client, round: u32, share: u32) -> Result<()> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_version_is_rolled_out_by_share() -> Result<()> {
     let mut server = Server::start(Setup::default().many_checkpoints()).await?;
-    let (client, cli) = (server.client()?, server.commands());
-    let (old, new) = (welcome("[a.start, a.old]"), welcome("[a.start, a.new]"));
+    let client = server.client()?;
+    let cli = server.commands();
+    let old = welcome("[a.start, a.old]");
+    let new = welcome("[a.start, a.new]");
     let refusal = async |text: &str, share: u32| {
         let refused = client.publish_share(text, share, "test").await.err();
         refused.map(|error| error.to_string()).unwrap_or_default()
@@ -333,12 +341,14 @@ async fn a_version_is_rolled_out_by_share() -> Result<()> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn planning_and_publishing_say_when_a_rollout_ends() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
-    let (client, cli) = (server.client()?, server.commands());
+    let client = server.client()?;
+    let cli = server.commands();
     publish(&client, &welcome("[a.old]")).await?;
     let file = server.scratch().join("welcome.yaml");
     std::fs::write(&file, welcome("[a.new]"))?;
     let file = file.display().to_string();
-    let (plan, to_all) = (["journey", "plan", &file], ["journey", "publish", &file]);
+    let plan = ["journey", "plan", &file];
+    let to_all = ["journey", "publish", &file];
     ensure!(!cli.ends(0, &plan).await?.contains("rollout"));
     for share in ["10", "25"] {
         let to_some = ["journey", "publish", &file, "--share", share];

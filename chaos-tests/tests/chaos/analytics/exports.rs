@@ -73,7 +73,8 @@ async fn every_format_keeps_identifiers_and_data_as_they_are() -> Result<()> {
         return Ok(());
     }
     let server = Server::start(Setup::default()).await?;
-    let (client, cli) = (server.client()?, server.commands());
+    let client = server.client()?;
+    let cli = server.commands();
     publish(&client, SHOP).await?;
     let names = ["+15550100", "-Nx4_a", "007", "1e5", "=1+1", "a,\"b\"; ü"];
     let data = json!({ "note": "two\nlines", "amount": 12.5 });
@@ -110,7 +111,8 @@ async fn every_format_keeps_identifiers_and_data_as_they_are() -> Result<()> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn every_command_accepts_every_form_of_time() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
-    let (client, cli) = (server.client()?, server.commands());
+    let client = server.client()?;
+    let cli = server.commands();
     publish(&client, SHOP).await?;
     let file = format!("{}/shop.yaml", server.scratch().display());
     std::fs::write(&file, SHOP)?;
@@ -161,7 +163,8 @@ async fn every_command_accepts_every_form_of_time() -> Result<()> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn filters_select_rows_and_a_position_continues_only_the_same_export() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
-    let (client, cli) = (server.client()?, server.commands());
+    let client = server.client()?;
+    let cli = server.commands();
     publish(&client, SHOP).await?;
     publish(&client, &SHOP.replace("shop", "kiosk")).await?;
     tell(&client, "ann", "shop.opened", "2026-02-28T23:00:00Z").await?;
@@ -235,7 +238,8 @@ async fn filters_select_rows_and_a_position_continues_only_the_same_export() -> 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_visit_continues_across_a_migration_and_a_split_is_a_visit() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
-    let (client, cli) = (server.client()?, server.commands());
+    let client = server.client()?;
+    let cli = server.commands();
     publish(&client, SHOP).await?;
     tell(&client, "ann", "shop.opened", "2026-03-01T00:00:00Z").await?;
     tell(&client, "ann", "shop.added", "2026-03-01T00:01:00Z").await?;
@@ -257,7 +261,8 @@ async fn a_visit_continues_across_a_migration_and_a_split_is_a_visit() -> Result
         },
         "migration": { "fromVersion": 1, "toVersion": 2, "stages": { "cart": "basket" } },
     });
-    let (path, body) = ("POST /api/v1/executions/migrate", request.to_string());
+    let path = "POST /api/v1/executions/migrate";
+    let body = request.to_string();
     let headers = [("content-type", "application/json")];
     let (status, response) = guarded::http(&server, path, "", &headers, &body).await?;
     ensure!(status == 200, "{response}");

@@ -33,7 +33,8 @@ struct Shoppers {
 
 impl Shoppers {
     async fn tell(&self, n: usize, step: &str, kind: &str, identifiers: &str) -> Result<()> {
-        let (id, begun) = (format!("s{n}-{step}"), Instant::now());
+        let id = format!("s{n}-{step}");
+        let begun = Instant::now();
         loop {
             match self.client.send(signal(kind, &id, identifiers)).await {
                 Ok(Outcome::Done(receipt)) => {
@@ -47,7 +48,8 @@ impl Shoppers {
     }
 
     async fn arrive(&self, n: usize) -> Result<()> {
-        let (visitor, crm) = (format!("visitor=v{n}"), format!("crm=c{n}"));
+        let visitor = format!("visitor=v{n}");
+        let crm = format!("crm=c{n}");
         self.tell(n, "open", "shop.opened", &visitor).await?;
         if n.is_multiple_of(3) {
             self.tell(n, "open-crm", "shop.opened", &crm).await?;
@@ -76,10 +78,8 @@ impl Shoppers {
 /// The arguments of one incremental export, as a nightly job would run it.
 fn arguments(directory: &Path, table: &str, format: &str, night: usize) -> Vec<String> {
     let at = directory.display();
-    let (output, state) = (
-        format!("--output={at}/{table}-{night}.{format}"),
-        format!("--state={at}/{table}.{format}.state"),
-    );
+    let output = format!("--output={at}/{table}-{night}.{format}");
+    let state = format!("--state={at}/{table}.{format}.state");
     vec!["export".to_owned(), table.to_owned(), output, state]
 }
 
@@ -170,12 +170,14 @@ async fn duckdb_reproduces_the_report_from_exports_that_were_killed_and_resumed(
     }
     let setup = Setup::default().many_checkpoints();
     let mut cluster = Cluster::start(3, setup.env("SOJOURN_LIMITS__DEDUP_SECONDS", "1")).await?;
-    let (cli, scratch) = (cluster.commands(), tempfile::tempdir()?);
+    let cli = cluster.commands();
+    let scratch = tempfile::tempdir()?;
     let directory = scratch.path();
     let shoppers = Shoppers { client: cluster.client()?, recorded: Mutex::default() };
     publish(&shoppers.client, SHOP).await?;
     link_identifiers(&shoppers.client).await?;
-    let (finished, arrived) = (scaled(30), scaled(60));
+    let finished = scaled(30);
+    let arrived = scaled(60);
     let first = stream::iter(0..arrived).map(async |n| {
         shoppers.arrive(n).await?;
         if n < finished { shoppers.shop(n).await } else { Ok(()) }
@@ -238,7 +240,8 @@ async fn duckdb_reproduces_the_report_from_exports_that_were_killed_and_resumed(
 #[ignore = "slow"]
 async fn an_export_that_starts_during_merges_has_each_execution_once() -> Result<()> {
     let server = Server::start(Setup::default().many_checkpoints()).await?;
-    let (client, count) = (server.client()?, scaled(40));
+    let client = server.client()?;
+    let count = scaled(40);
     publish(&client, SHOP).await?;
     link_identifiers(&client).await?;
     let mut ids = Vec::new();

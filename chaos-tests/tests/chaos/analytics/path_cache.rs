@@ -126,7 +126,8 @@ async fn agrees_with_traces(
 async fn incremental_reports_equal_a_complete_scan() -> Result<()> {
     let mut cluster = Cluster::start(3, Setup::default().many_checkpoints()).await?;
     let patient = |client: Client| client.with_deadline(Duration::from_secs(60));
-    let (kept, fresh) = (patient(cluster.node(0).client()?), patient(cluster.node(1).client()?));
+    let kept = patient(cluster.node(0).client()?);
+    let fresh = patient(cluster.node(1).client()?);
     let sender = patient(cluster.client()?);
     for workspace in ["plain", "linked"] {
         prepare(&sender.with_workspace(workspace)).await?;
@@ -185,7 +186,8 @@ async fn incremental_reports_equal_a_complete_scan() -> Result<()> {
                 sender.erase_customer(&who("crm=erased"), &command(), Default::default()).await?;
             }
             // A merge finishes in the background, so compare only while the complete scan stays the same.
-            let (kept, fresh) = (kept.with_workspace(workspace), fresh.with_workspace(workspace));
+            let kept = kept.with_workspace(workspace);
+            let fresh = fresh.with_workspace(workspace);
             let mut salt = round * 1_000;
             let (found, expected) = loop {
                 salt += 2;

@@ -30,7 +30,8 @@ const CONFIG: &str = r#"{
 
 /// A server with the imported log, and the directory that holds the file.
 async fn imported() -> Result<(Server, TempDir, String)> {
-    let (server, dir) = (Server::start(Setup::default()).await?, tempfile::tempdir()?);
+    let server = Server::start(Setup::default()).await?;
+    let dir = tempfile::tempdir()?;
     let log = dir.path().join("log.csv").display().to_string();
     std::fs::write(&log, LOG)?;
     let import = ["signal", "import", "--no-resume", "--paths", "log", &log];

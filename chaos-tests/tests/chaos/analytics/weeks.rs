@@ -21,7 +21,8 @@ stages:
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn weeks_start_on_monday_in_the_time_zone() -> Result<()> {
     let cluster = Cluster::start(2, Setup::default()).await?;
-    let (client, cli) = (cluster.client()?, cluster.commands());
+    let client = cluster.client()?;
+    let cli = cluster.commands();
     publish(&client, SALE).await?;
     // Berlin's clocks went forward on Sunday 30 March 2025.
     let times = [
@@ -56,7 +57,8 @@ async fn weeks_start_on_monday_in_the_time_zone() -> Result<()> {
     ensure!(all.weeks.len() == 12 && !all.at_least && all.missing_shards.is_empty());
     let mut sums = [0; 4];
     for period in all.weeks.iter().chain(&all.next_week) {
-        let (from, to) = (Some(period.from), Some(period.to));
+        let from = Some(period.from);
+        let to = Some(period.to);
         let mut filters: [ExecutionFilter; 4] = Default::default();
         filters[0].started.push(TimeRange { from, to });
         filters[1].ended.push(TimeRange { from, to });

@@ -68,7 +68,8 @@ async fn bursts_share_log_entries_and_purges_take_turns() -> Result<()> {
     let setup = Setup::default().with_faults();
     let setup = setup.env("SOJOURN_LOG", "warn,sojourn_node_admin::privacy=info");
     let cluster = Cluster::start(3, setup).await?;
-    let (client, cli) = (cluster.client()?, cluster.commands());
+    let client = cluster.client()?;
+    let cli = cluster.commands();
     let syncs_take =
         |delay| (0..3).try_for_each(|place| cluster.node(place).faults()?.sync_takes(delay));
     publish(&client, OFFER).await?;

@@ -169,7 +169,8 @@ async fn dates_in_the_future_hide_no_opt_out_erasure_or_backup() -> Result<()> {
     let setup = Setup::default().with_faults();
     let mut server = Server::start(setup).await?;
     let place = server.scratch().join("backups").display().to_string();
-    let (cli, back_up) = (server.commands(), ["backup", "now", "--to", &place]);
+    let cli = server.commands();
+    let back_up = ["backup", "now", "--to", &place];
     let opt_out = |who| format!("suppression add {who}@example.org --reason unsubscribed");
     let tell = |kind, who| format!("signal send {kind} --customer email={who}@example.org");
     publish_waits(&server.client()?).await?;
@@ -197,7 +198,8 @@ async fn dates_in_the_future_hide_no_opt_out_erasure_or_backup() -> Result<()> {
 
     let cli = server.commands();
     let erase = ["customer", "erase", "email=di@example.org", "--reason=asked", "--now"];
-    let (receipt, client) = (cli.json(&erase).await?, server.client()?);
+    let receipt = cli.json(&erase).await?;
+    let client = server.client()?;
     let id = receipt["id"].as_str().context("the erasure's ID")?;
     until("the erasure is purged", WHOLE, async || {
         let erasure = client.erasure(id, None).await?.erasure.unwrap_or_default();

@@ -50,7 +50,8 @@ pub struct SlowWorker {
 
 impl SlowWorker {
     pub fn start(client: &Client) -> SlowWorker {
-        let (calls, permits) = (Arc::new(AtomicUsize::new(0)), Arc::new(Semaphore::new(0)));
+        let calls = Arc::new(AtomicUsize::new(0));
+        let permits = Arc::new(Semaphore::new(0));
         let shared = (calls.clone(), permits.clone());
         let task = tokio::spawn(client.worker(["score"]).capacity(32).run(move |_| {
             let (calls, permits) = shared.clone();
@@ -156,7 +157,8 @@ impl Mailing {
         all_settled(&self.client).await?;
         let got = self.relay.got();
         let recipients = BTreeSet::from_iter(got.iter().map(|mail| &mail.to)).len();
-        let (emails, wanted) = (got.len(), self.enrolled);
+        let emails = got.len();
+        let wanted = self.enrolled;
         ensure!(
             (emails, recipients) == (wanted, wanted),
             "{name}: {emails} emails reached {recipients} of {wanted} customers"

@@ -31,14 +31,16 @@ async fn waiting(addresses: Addresses, all: &[Addresses]) -> Result<Server> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn identically_configured_nodes_wait_for_init_and_form_one_cluster() -> Result<()> {
     let all = [Addresses::fixed()?, Addresses::fixed()?, Addresses::fixed()?];
-    let (a, b) = (waiting(all[0], &all).await?, waiting(all[1], &all).await?);
+    let a = waiting(all[0], &all).await?;
+    let b = waiting(all[1], &all).await?;
     let mut setup = sojourn_client::wire::setup_client::SetupClient::connect(a.url()).await?;
     let (_, why) = crate::support::load::refused(
         setup.init(sojourn_client::wire::InitRequest::default()).await,
     )?;
     says(&why, &format!("{} is not responding", all[2].peer))?;
     let c = waiting(all[2], &all).await?;
-    let (one, other) = (a.client()?, b.client()?);
+    let one = a.client()?;
+    let other = b.client()?;
     match tokio::join!(one.cluster_init(), other.cluster_init()) {
         (Ok(one), Ok(other)) => anyhow::bail!("two clusters: {one:?}, {other:?}"),
         // Both attempts may fail if each node sees the other's, so try again.
@@ -73,9 +75,11 @@ async fn bootstrap_on_a_lost_disk_makes_no_second_cluster_in_any_order_of_starts
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_separate_cluster_cannot_join_and_its_copy_cannot_run_alongside_it() -> Result<()> {
-    let (living, mut mistaken) = (Server::start(small()).await?, Server::start(small()).await?);
+    let living = Server::start(small()).await?;
+    let mut mistaken = Server::start(small()).await?;
     mistaken.stop().await?;
-    let (own, mut copy) = (mistaken.addresses(), mistaken.copy()?);
+    let own = mistaken.addresses();
+    let mut copy = mistaken.copy()?;
     mistaken.relocate(own, vec![living.addresses().peer.to_string()]);
     mistaken.is_refused("cannot join cluster").await?;
     mistaken.relocate(own, Vec::new());

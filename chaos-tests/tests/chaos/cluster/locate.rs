@@ -10,7 +10,8 @@ use sojourn_chaos_tests::process::{Server, Setup};
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_customer_and_an_execution_are_located_before_and_after_a_merge() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
-    let (client, cli) = (server.client()?, server.commands());
+    let client = server.client()?;
+    let cli = server.commands();
     publish(&client, JOURNEY).await?;
     link_identifiers(&client).await?;
     let locate = async |subject: &str| cli.json(&["cluster", "locate", subject]).await;

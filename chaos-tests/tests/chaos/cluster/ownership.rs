@@ -92,7 +92,8 @@ async fn catalog_owner_first(cluster: &Cluster) -> Result<[usize; 3]> {
 #[ignore = "slow"]
 async fn requests_reach_an_owner_whichever_links_are_down() -> Result<()> {
     let cluster = Cluster::with_links(3, Setup::default()).await?;
-    let (links, [a, b, c]) = (cluster.links()?, catalog_owner_first(&cluster).await?);
+    let links = cluster.links()?;
+    let [a, b, c] = catalog_owner_first(&cluster).await?;
 
     links.part(&[a], &[b]);
     all_report(&cluster, "link_down", a).await?;

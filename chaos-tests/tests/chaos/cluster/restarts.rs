@@ -86,7 +86,8 @@ async fn a_node_that_lost_its_disk_rejoins_with_a_new_id() -> Result<()> {
     let loading = load(client.clone(), "disk");
     more(&loading, 60).await?;
     let place = chance.random_range(0..cluster.places());
-    let (old, addresses) = (cluster.id(place), cluster.node(place).addresses());
+    let old = cluster.id(place);
+    let addresses = cluster.node(place).addresses();
     cluster.kill(place)?;
     cluster.lose_disk(place)?;
     cluster.begin_again(place)?;

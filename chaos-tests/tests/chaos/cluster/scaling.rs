@@ -42,7 +42,8 @@ async fn five_pods_become_three_and_a_removed_one_rejoins_only_if_asked() -> Res
         skipped("jq is not installed");
         return Ok(());
     }
-    let (kubernetes, tests) = (tempfile::tempdir()?, Path::new(env!("CARGO_MANIFEST_DIR")));
+    let kubernetes = tempfile::tempdir()?;
+    let tests = Path::new(env!("CARGO_MANIFEST_DIR"));
     let dir = kubernetes.path();
     let claim = |pod: usize| dir.join(format!("persistentvolumeclaim/data-sojourn-{pod}"));
     symlink(tests.join("tests/chaos/cluster/scaling_kubectl.sh"), dir.join("kubectl"))?;
@@ -91,7 +92,8 @@ async fn five_pods_become_three_and_a_removed_one_rejoins_only_if_asked() -> Res
         execution(&client, who, "stay").await?;
     }
 
-    let (old, aside) = (pods[3].node(), pods[3].data().join("removed-node"));
+    let old = pods[3].node();
+    let aside = pods[3].data().join("removed-node");
     pods[3].launch()?;
     ensure!(pods[3].ended(LEAVE).await?.code() == Some(1) && !aside.exists());
     pods[3].set_env("SOJOURN_CLUSTER__REMOVED_EXIT_CODE", "5");
@@ -118,7 +120,8 @@ async fn five_pods_become_three_and_a_removed_one_rejoins_only_if_asked() -> Res
     until("the old data is deleted", WHOLE, async || Ok((!aside.exists()).then_some(()))).await?;
 
     // After a lost volume, the cluster settles well before the replacement delay. Removing the old ID still succeeds.
-    let (old, seeds) = (pods[2].node(), vec![pods[0].addresses().peer.to_string()]);
+    let old = pods[2].node();
+    let seeds = vec![pods[0].addresses().peer.to_string()];
     pods[2].kill()?;
     pods[2].lose_disk(seeds)?;
     pods[2].launch()?;

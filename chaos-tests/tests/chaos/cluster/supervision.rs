@@ -168,10 +168,12 @@ async fn an_execution_that_keeps_panicking_is_held_with_its_signals_while_others
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_command_that_panics_returns_an_error_and_can_be_repeated() -> Result<()> {
     let node = Fragile::start().await?;
-    let (client, ada) = (&node.client, customer("ada"));
+    let client = &node.client;
+    let ada = customer("ada");
     node.fate("o.placed", "ada", "order").await?;
     let before = execution(client, &ada, "order").await?;
-    let (id, command) = (ExecutionRef::Id(before.id.clone()), Command::new("ann", "check"));
+    let id = ExecutionRef::Id(before.id.clone());
+    let command = Command::new("ann", "check");
 
     node.break_at("execution-order")?;
     let error = client.hold(&id, &command).await.err().context("the command succeeded")?;
@@ -209,7 +211,8 @@ async fn a_timer_that_panics_fires_after_the_execution_is_resumed() -> Result<()
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_action_whose_result_panics_is_not_sent_again() -> Result<()> {
-    let (node, hook) = (Fragile::start().await?, Hook::listen(b"").await?);
+    let node = Fragile::start().await?;
+    let hook = Hook::listen(b"").await?;
     let endpoint = Endpoint { name: "crm".into(), url: hook.url().into(), ..Endpoint::default() };
     node.client.put_endpoint(endpoint, "test").await?;
     let journey = "

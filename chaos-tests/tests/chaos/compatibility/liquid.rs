@@ -89,7 +89,8 @@ async fn tags_run_once_an_earlier_journey_is_edited() -> Result<()> {
 async fn an_earlier_template_keeps_its_meaning_when_it_is_saved_or_restored() -> Result<()> {
     const TEXT: &str = "Subject: {{ vars.items.size | default: 'some' }} items\n\nHello";
     let server = start_on_kept("586e3ea5").await?;
-    let (client, cli) = (server.client()?, server.commands());
+    let client = server.client()?;
+    let cli = server.commands();
     client.put_template("cart", TEXT, None, "test").await?;
     cli.ends(0, &["cluster", "upgrade", "--finish"]).await?;
     let preview = ["template", "preview", "cart", "--vars", r#"{"items":[1,2]}"#];
@@ -107,7 +108,8 @@ async fn only_level_9_refuses_the_tags_of_a_relay() -> Result<()> {
     const TEMPLATE: &str = include_str!("fixtures/programs/relay.txt");
     for (release, is_refused) in [("586e3ea5", false), ("0.3.0", true)] {
         let server = start_on_kept(release).await?;
-        let (client, cli) = (server.client()?, server.commands());
+        let client = server.client()?;
+        let cli = server.commands();
         let receiver = Hook::listen(b"").await?;
         cli.ends(0, &["endpoint", "put", "crm", "--url", receiver.url()]).await?;
         client.put_template("relay", "Subject: Hi\n\nHi", None, "test").await?;

@@ -37,14 +37,16 @@ async fn waiting_messages_and_open_tasks_survive_the_upgrade_from_level_8() -> R
     let setup = || with_relay(Setup::default(), &relay.url());
     let first = start_on_kept_with("586e3ea5", setup()).await?;
     let mut cluster = Cluster::grow(first, 3, setup()).await?;
-    let (client, cli) = (cluster.client()?, cluster.commands());
+    let client = cluster.client()?;
+    let cli = cluster.commands();
     ensure!(cli.json(&["cluster", "status"]).await?["feature_level"] == 8);
     let quiet = crate::messaging::sending::quiet_now("email")?;
     client.put_contact_policy(&quiet, "test").await?;
     // Publishing waits until every shard has caught up with the catalog, and so has the policy.
     publish(&client, REVIEW).await?;
     for name in PEOPLE {
-        let (who, address) = (customer(name), format!("{name}@example.org"));
+        let who = customer(name);
+        let address = format!("{name}@example.org");
         let submitted = signal("loan.submitted", &who, name);
         send(&client, submitted.attributes(&json!({ "email": address }))?).await?;
         until_execution(&client, &who, "review", "waits for the morning", |e| {

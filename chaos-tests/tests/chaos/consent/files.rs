@@ -32,7 +32,8 @@ async fn opt_outs_in_files_stop_messages_and_unclear_files_change_nothing() -> R
     publish(&shop.client, OFFER).await?;
     publish(&shop.client, TEXT).await?;
     let import = "signal import --no-resume --yes --customer id=id --attributes email --type-const";
-    let (offers, sync) = (format!("{import} shop.offer"), format!("{import} crm.synced --id id"));
+    let offers = format!("{import} shop.offer");
+    let sync = format!("{import} crm.synced --id id");
 
     let rows = String::from_iter((0..1_200).map(|n| format!("{n},p{n}@example.org,no\n")));
     let unclear = format!("id,email,consent\na,a@example.org,yes\n{rows}z,z@example.org,paused\n");

@@ -74,14 +74,15 @@ async fn nothing_else_is_listed(client: &Client, vendors: &Vendors) -> Result<()
 }
 
 async fn only_newer_consent_lifts_an_opt_out(server: &Server, vendors: &Vendors) -> Result<()> {
-    let (client, (id, email, phone)) = (server.client()?, new_person());
+    let client = server.client()?;
+    let (id, email, phone) = new_person();
     let person = (id, email.as_str(), phone.as_str());
     let create = format!(
         r#"signal send app.joined --customer email={email} --attributes {{"plan":"gold"}}"#
     );
     run(server, &create).await?;
-    let (mail, sms) =
-        ("customers_email_marketing_consent/update", "customers_marketing_consent/update");
+    let mail = "customers_email_marketing_consent/update";
+    let sms = "customers_marketing_consent/update";
     let both = [Covers::Email, Covers::Phone];
     let send = async |topic: &str, state: &str, year: Option<u16>| {
         let time = year.map(|year| format!("{year}-01-01T00:00:00Z"));
@@ -130,7 +131,8 @@ async fn notices_do_not_recreate_an_erased_customer(
     server: &Server,
     vendors: &Vendors,
 ) -> Result<()> {
-    let (client, (id, email, phone)) = (server.client()?, new_person());
+    let client = server.client()?;
+    let (id, email, phone) = new_person();
     let send = async |topic: &str, body: &Value| {
         let event = json!({ "topic": topic, "body": body });
         vendors.send("shopify", &event, (id, &email, &phone)).await?.with_status(200)
@@ -186,7 +188,8 @@ async fn a_records_address_is_not_an_identifier(client: &Client) -> Result<()> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn presets_list_their_vendors_opt_outs_with_and_without_linking() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
-    let (client, vendors) = (server.client()?, Vendors::connect(&server, "default").await?);
+    let client = server.client()?;
+    let vendors = Vendors::connect(&server, "default").await?;
     a_records_address_is_not_an_identifier(&client).await?;
     every_opt_out_is_listed(&client, &vendors).await?;
     nothing_else_is_listed(&client, &vendors).await?;
@@ -224,7 +227,8 @@ async fn presets_list_their_vendors_opt_outs_with_and_without_linking() -> Resul
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn no_limit_or_invalid_field_drops_an_opt_out() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
-    let (client, commands) = (server.client()?, server.commands());
+    let client = server.client()?;
+    let commands = server.commands();
     let vendors = Vendors::connect(&server, "default").await?;
     run(&server, "integration add twilio_events --rate 0.001").await?;
     let (id, email, phone) = new_person();
@@ -263,8 +267,8 @@ async fn no_limit_or_invalid_field_drops_an_opt_out() -> Result<()> {
     }
 
     let url = format!("http://{}/v1/import", server.http_address());
-    let (out, routine) =
-        (json!({ "unsubscribed": true }), json!({ "type": "page", "userId": "other" }));
+    let out = json!({ "unsubscribed": true });
+    let routine = json!({ "type": "page", "userId": "other" });
     let opt_out = async |key: &str, mut call: Value, status: u16| -> Result<()> {
         let user = new_id().to_string();
         call["userId"] = json!(user);
@@ -347,7 +351,8 @@ async fn twilios_refusal_of_an_unsubscribed_number_lists_it() -> Result<()> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_integration_from_level_8_honours_opt_outs_and_asks_for_an_update() -> Result<()> {
     let server = start_on_kept("586e3ea5").await?;
-    let (client, vendors) = (server.client()?, Vendors::connect(&server, "default").await?);
+    let client = server.client()?;
+    let vendors = Vendors::connect(&server, "default").await?;
     let stored = run(&server, "hook show shopify_events --document").await?;
     ensure!(!stored.contains("suppress:"), "{stored}");
     every_opt_out_is_listed(&client, &vendors).await?;

@@ -79,7 +79,9 @@ impl Way {
     }
 
     async fn opt_out(&self, outlets: &Outlets, vendors: &Vendors, person: Person) -> Result<()> {
-        let (shop, name, email) = (&outlets.shop, person.name(), person.email());
+        let shop = &outlets.shop;
+        let name = person.name();
+        let email = person.email();
         let file = |text: String| outlets.file(&format!("{name}.csv"), &text);
         let import = "--customer id=id --type-const crm.listed --no-resume";
         let command = match self {
@@ -134,7 +136,8 @@ impl Way {
 
 impl Later {
     async fn happen(self, outlets: &Outlets, person: Person) -> Result<()> {
-        let (client, command) = (&outlets.shop.client, Command::new("test", "a ticket"));
+        let client = &outlets.shop.client;
+        let command = Command::new("test", "a ticket");
         match self {
             // Re-imports and retention are applied to all test cases at once, not per person.
             Later::Nothing | Later::Reimport | Later::Retention => {}

@@ -216,8 +216,10 @@ async fn the_log_catches_up_after_an_outage_and_its_damage_is_reported() -> Resu
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_other_nodes_log_what_a_lost_owner_could_not() -> Result<()> {
     let mut cluster = Cluster::start(3, Setup { shards: 1, ..Setup::default() }).await?;
-    let (folder, client) = (tempfile::tempdir()?, cluster.client()?);
-    let (place, away) = (folder.path().join("backups"), folder.path().join("away"));
+    let folder = tempfile::tempdir()?;
+    let client = cluster.client()?;
+    let place = folder.path().join("backups");
+    let away = folder.path().join("away");
     let place = place.display().to_string();
     publish(&client, OFFER).await?;
     let id = backup(cluster.node(0), &place).await?;

@@ -124,7 +124,9 @@ impl Vendors {
             .replace("\"$ID\"", &id.to_string())
             .replace("$NOW", &time.to_string());
         let mut event: Value = serde_json::from_str(&filled)?;
-        let (url, seconds, millis) = (&self.urls[preset], time.as_second(), time.as_millisecond());
+        let url = &self.urls[preset];
+        let seconds = time.as_second();
+        let millis = time.as_millisecond();
         let sha256 = |text: &str| mac(hmac::HMAC_SHA256, text);
         let body;
         let headers = match preset {

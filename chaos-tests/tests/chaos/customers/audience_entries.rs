@@ -31,13 +31,15 @@ async fn started(client: &Client, journey: &str) -> Result<u64> {
 
 /// Adds these customers to the audience `pro`, and waits until the journey has admitted or refused each.
 async fn join(server: &Server, customers: Range<u32>) -> Result<()> {
-    let (client, cli) = (server.client()?, server.commands());
+    let client = server.client()?;
+    let cli = server.commands();
     for number in customers.clone() {
         let upgrade = signal("app.upgraded", &customer(&format!("c{number}")), "upgrade");
         send(&client, upgrade.attributes(&json!({ "plan": "pro" }))?).await?;
     }
     for number in customers {
-        let (who, id) = (customer(&format!("c{number}")), format!("id=c{number}"));
+        let who = customer(&format!("c{number}"));
+        let id = format!("id=c{number}");
         let why = ["execution", "why", "--journey", "welcome", "--customer", &id];
         until("the join starts the journey or is refused", WHOLE, async || {
             let has_started = execution(&client, &who, "welcome").await.is_ok();

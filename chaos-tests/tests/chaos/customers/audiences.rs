@@ -95,7 +95,8 @@ async fn set_plan(client: &Client, who: &str, plan: &str) -> Result<()> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn three_nodes_agree_on_previews_counts_members_and_filters() -> Result<()> {
     let mut cluster = Cluster::start(3, Setup::default()).await?;
-    let (client, cli) = (cluster.client()?, cluster.commands());
+    let client = cluster.client()?;
+    let cli = cluster.commands();
     publish(&client, EVERYONE).await?;
     let mut pros = Vec::new();
     for n in 10..40 {
@@ -165,7 +166,8 @@ async fn three_nodes_agree_on_previews_counts_members_and_filters() -> Result<()
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn files_are_read_as_people_save_them_and_mistakes_are_explained() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
-    let (client, cli) = (server.client()?, server.commands());
+    let client = server.client()?;
+    let cli = server.commands();
     publish(&client, EVERYONE).await?;
     set_plan(&client, "ann", "pro").await?;
     let text = "\u{feff}audience: pro\r\ntitle: Größte\r\nwhen: customer.plan == \"pro\"\r\n";
@@ -215,7 +217,8 @@ async fn files_are_read_as_people_save_them_and_mistakes_are_explained() -> Resu
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn audiences_are_refused_until_the_upgrade_is_finished() -> Result<()> {
     let server = start_on_kept("586e3ea5").await?;
-    let (cli, path) = (server.commands(), file(&server, "pro", PRO)?);
+    let cli = server.commands();
+    let path = file(&server, "pro", PRO)?;
     for command in [
         &["audience", "put", &path][..],
         &["audience", "preview", &path],

@@ -56,7 +56,8 @@ async fn runs(client: &Client, name: &str) -> Result<Vec<wire::CustomerRun>> {
 async fn a_file_enrols_each_person_once_however_often_it_is_used() -> Result<()> {
     let relay = MailRelay::listen(0).await?;
     let cluster = Cluster::start(2, with_relay(Setup::default(), &relay.url())).await?;
-    let (client, cli) = (cluster.client()?, cluster.commands());
+    let client = cluster.client()?;
+    let cli = cluster.commands();
     publish(&client, WEBINAR).await?;
     send(&client, about("email.unsubscribed", "bo")).await?;
     cli.ends(0, &["suppression", "add", "cy@example.org"]).await?;
@@ -99,7 +100,8 @@ async fn a_file_enrols_each_person_once_however_often_it_is_used() -> Result<()>
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn other_journeys_and_unusable_input_are_reported_before_anything_is_sent() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
-    let (client, cli) = (server.client()?, server.commands());
+    let client = server.client()?;
+    let cli = server.commands();
     publish(&client, WEBINAR).await?;
     publish(&client, &WEBINAR.replace("journey: webinar", "journey: echo")).await?;
     let path = server.scratch().join("people.csv");
@@ -147,7 +149,8 @@ async fn a_person_who_is_known_under_another_key_is_neither_enrolled_nor_listed_
 {
     let relay = MailRelay::listen(0).await?;
     let cluster = Cluster::start(2, with_relay(Setup::default(), &relay.url())).await?;
-    let (client, cli) = (cluster.client()?, cluster.commands());
+    let client = cluster.client()?;
+    let cli = cluster.commands();
     publish(&client, WEBINAR).await?;
     cli.ends(0, &["identity", "put", "crm_id", "email"]).await?;
     for name in ["ann", "bo", "cy"] {

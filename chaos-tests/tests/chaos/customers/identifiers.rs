@@ -43,7 +43,8 @@ async fn key_of(client: &Client, identifier: &str) -> Result<String> {
 
 async fn start() -> Result<(Server, Client, Cli)> {
     let server = Server::start(Setup::default()).await?;
-    let (client, cli) = (server.client()?, server.commands());
+    let client = server.client()?;
+    let cli = server.commands();
     publish(&client, LEAD).await?;
     Ok((server, client, cli))
 }
@@ -97,7 +98,8 @@ async fn path_lengths(cli: &Cli, flags: &str) -> Result<Vec<u64>> {
 #[ignore = "slow"]
 async fn the_example_crosses_four_applications_on_three_nodes() -> Result<()> {
     let cluster = Cluster::start(3, Setup::default()).await?;
-    let (client, cli) = (cluster.client()?, cluster.commands());
+    let client = cluster.client()?;
+    let cli = cluster.commands();
     run(&cli, 0, PUT).await?;
     publish(&client, LEAD).await?;
     let import = format!("signal import examples/lead/signals.csv {MAPPING} --history --no-resume");
@@ -134,8 +136,8 @@ async fn the_example_crosses_four_applications_on_three_nodes() -> Result<()> {
         "simulate examples/lead/journey.yaml --input examples/lead/signals.csv {MAPPING} --identity \
          crm_id,email,phone,visitor --shared visitor"
     );
-    let (simulated, real) =
-        (read(&cli, &simulate).await?, read(&cli, "journey report lead").await?);
+    let simulated = read(&cli, &simulate).await?;
+    let real = read(&cli, "journey report lead").await?;
     ensure!(real["outcomes"].as_array().is_some_and(|all| all.len() == 3), "{real}");
     assert_eq!(simulated["reports"][0]["outcomes"], real["outcomes"]);
     new_identifiers_go_to_one_customer_each(&client).await
@@ -180,10 +182,8 @@ async fn conflicts_are_listed_merged_and_unlinked() -> Result<()> {
     );
     run(&cli, 1, "customer link crm_id=8 email=ada@example.com --reason call").await?;
 
-    let (older, later) = (
-        execution(&client, &id("crm_id=7"), "lead").await?.id,
-        execution(&client, &id("crm_id=8"), "lead").await?.id,
-    );
+    let older = execution(&client, &id("crm_id=7"), "lead").await?.id;
+    let later = execution(&client, &id("crm_id=8"), "lead").await?.id;
     let preview = read(&cli, "customer merge crm_id=8 --into crm_id=7 --dry-run").await?;
     assert_eq!(
         preview["attributes"],
@@ -245,7 +245,8 @@ async fn the_sdk_and_imports_keep_connected_signals_in_order() -> Result<()> {
     let mut pending = Vec::new();
     let mut rows = "id,time,type,crm_id,email,phone,visitor\n".to_owned();
     for n in 0..20 {
-        let (visitor, email) = (format!("visitor=v{n}"), format!("email={n}@example.com"));
+        let visitor = format!("visitor=v{n}");
+        let email = format!("email={n}@example.com");
         for (kind, identifiers) in [
             ("web.pricing.viewed", visitor.clone()),
             ("web.form.submitted", format!("{email} {visitor}")),

@@ -30,7 +30,8 @@ fn counts(out: &Value) -> [u64; 4] {
 impl Workspace {
     /// Sets up three journeys: one welcomes Pro customers, one is for birthdays, and one waits for an upgrade.
     async fn on(server: &Server) -> Result<Workspace> {
-        let (client, cli) = (server.client()?, server.commands());
+        let client = server.client()?;
+        let cli = server.commands();
         client.put_audience("audience: pro\nwhen: customer.plan == 'pro'", None, "test").await?;
         for (name, entry) in [
             ("welcome", "joins: pro, per_day: 100"),
@@ -92,10 +93,8 @@ async fn an_import_does_what_its_preview_says_and_the_newest_file_wins() -> Resu
     ensure!(counts(&preview) == [2, 1, 0, 1], "{preview}");
     ensure!(preview["date_entries"]["birthday"]["count"] == 1, "{preview}");
     ensure!(preview["running_journeys"] == json!({ "trial": 1 }));
-    let (file, rejected) = (
-        space.file.display().to_string(),
-        server.scratch().join("rejected.csv").display().to_string(),
-    );
+    let file = space.file.display().to_string();
+    let rejected = server.scratch().join("rejected.csv").display().to_string();
     says(
         &space.cli.ends(2, &["customer", "import", &file, "--rejected", &rejected]).await?,
         "add --yes",
@@ -198,7 +197,8 @@ async fn an_import_finds_and_merges_linked_customers_quietly_on_any_node() -> Re
     let file = |header: &str, row: &str| {
         header.to_owned() + &String::from_iter((1..=8).map(|n| row.replace('#', &n.to_string())))
     };
-    let (plans, both) = (file("Email,Plan", "\n#@x.org,pro"), file("CRM ID,Email", "\nc#,#@x.org"));
+    let plans = file("Email,Plan", "\n#@x.org,pro");
+    let both = file("CRM ID,Email", "\nc#,#@x.org");
     for (text, expected) in [
         (&plans, [8, 0, 0, 0]),
         (&file("CRM ID,City", "\nc#,Oslo"), [8, 0, 0, 0]),

@@ -74,7 +74,8 @@ async fn stages(client: &Client) -> Result<String> {
 }
 
 async fn count_customers(client: &Client, search: &str) -> Result<u64> {
-    let (mut count, mut page_token) = (0, String::new());
+    let mut count = 0;
+    let mut page_token = String::new();
     loop {
         let request = ListCustomersRequest {
             search: search.to_owned(),
@@ -99,7 +100,8 @@ async fn searches(client: &Client) -> Result<Vec<u64>> {
 
 /// The keys of the customers that a search lists, three to a page, sorted.
 async fn listed(client: &Client, search: &str) -> Result<String> {
-    let (mut keys, mut page_token) = (Vec::new(), String::new());
+    let mut keys = Vec::new();
+    let mut page_token = String::new();
     loop {
         let request = ListCustomersRequest {
             search: search.to_owned(),
@@ -128,7 +130,8 @@ async fn keys(client: &Client, prefix: &str) -> Result<String> {
 async fn indexes_follow_moves_merges_erasures_and_evictions() -> Result<()> {
     let setup = Setup { shards: 1, ..Setup::default() };
     let server = Server::start(setup.env("SOJOURN_LIMITS__DEDUP_SECONDS", "1")).await?;
-    let (client, cli) = (&server.client()?, server.commands());
+    let client = &server.client()?;
+    let cli = server.commands();
     publish(client, SALE).await?;
     let opened = stream::iter(0..CUSTOMERS).map(async |number| {
         // The second customer's text is too long for the index.

@@ -9,7 +9,8 @@ use sojourn_client::Client;
 
 /// The keys of all matches, read in pages of seven.
 async fn search(client: &Client, words: &str) -> Result<Vec<String>> {
-    let (mut keys, mut token) = (Vec::new(), String::new());
+    let mut keys = Vec::new();
+    let mut token = String::new();
     loop {
         let page = client.list_customers(words, 7, &token).await?;
         ensure!(page.customers.len() <= 7);

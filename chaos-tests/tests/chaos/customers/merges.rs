@@ -76,7 +76,8 @@ stages:
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn executions_keep_their_ids_and_continue_across_a_chain_of_merges() -> Result<()> {
     let mut server = Server::start(Setup::default().many_checkpoints()).await?;
-    let (client, cli) = (server.client()?, server.commands());
+    let client = server.client()?;
+    let cli = server.commands();
     publish(&client, WELCOME).await?;
     // Linking is still off, so this signal is stored under its first identifier only.
     let first = tell(&client, "web.seen", "1", "visitor=v1 email=ada@example.com").await?;
@@ -86,7 +87,8 @@ async fn executions_keep_their_ids_and_continue_across_a_chain_of_merges() -> Re
     send(&client, signal("crm.changed", "2", "email=ada@example.com").attributes(&gold)?).await?;
     tell(&client, "web.login", "3", "visitor=v1 email=ada@example.com").await?;
     ensure!(by_id(&client, &id).await?.stage == "known", "the merge tries conditions again");
-    let (reference, hold) = (ExecutionRef::Id(id.clone()), Command::new("ann", "check"));
+    let reference = ExecutionRef::Id(id.clone());
+    let hold = Command::new("ann", "check");
     client.hold(&reference, &hold).await?;
     tell(&client, "crm.changed", "4", "crm=7 email=ada@example.com").await?;
 
@@ -129,7 +131,8 @@ async fn of_two_runs_in_one_stage_the_older_continues_with_the_newer_facts() -> 
             let opened = signal("shop.cart.opened", id, identifier).data(&data)?;
             anyhow::Ok(send(&client, opened).await?.parts[0].execution.clone())
         };
-        let (continues, ends) = (open(older, "1", 10).await?, open(later, "2", 50).await?);
+        let continues = open(older, "1", 10).await?;
+        let ends = open(later, "2", 50).await?;
         tell(&client, "web.login", "3", &format!("{older} {later}")).await?;
         let ended = by_id(&client, &ends).await?;
         ensure!(ended.status() == Status::Stopped && ended.outcome() == "merged", "{ended:?}");
@@ -160,7 +163,8 @@ async fn an_unlinked_identifier_keeps_its_opt_out_and_never_reuses_an_id() -> Re
     let opened = tell(&client, "shop.cart.opened", "1", "email=a@example.com visitor=v").await?;
     let cart = opened.parts[0].execution.clone();
     tell(&client, "email.unsubscribed", "2", "crm=7 email=a@example.com").await?;
-    let (address, command) = (who("email=a@example.com"), Command::new("ann", "reassigned"));
+    let address = who("email=a@example.com");
+    let command = Command::new("ann", "reassigned");
     for _ in 0..2 {
         client.unlink(&address, &command).await?;
     }
@@ -269,7 +273,8 @@ stages:
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_merge_sends_nothing_twice_and_keeps_the_caps() -> Result<()> {
     let shop = Shop::open(Setup::default()).await?;
-    let (client, address) = (&shop.client, "email=ada@example.org");
+    let client = &shop.client;
+    let address = "email=ada@example.org";
     publish(client, OFFER).await?;
     link_identifiers(client).await?;
     let policy = shop.server.scratch().join("contact.yaml");

@@ -49,7 +49,8 @@ async fn deliver(client: &Client, signal: Signal) -> Result<Receipt> {
 /// A visitor and a CRM contact each start an execution, and the visitor opts out. The two are then linked while both receive
 /// other signals.
 async fn run_pair(client: &Client, pair: usize, receipts: &Mutex<Receipts>) -> Result<()> {
-    let (visitor, crm) = (format!("visitor=v{pair}"), format!("crm=c{pair}"));
+    let visitor = format!("visitor=v{pair}");
+    let crm = format!("crm=c{pair}");
     let tell = async |kind: &str, id: &str, identifiers: &str| {
         let receipt = deliver(client, signal(kind, id, identifiers)).await?;
         let mut receipts = receipts.lock();

@@ -39,7 +39,8 @@ async fn order(client: &Client, who: &str, number: u32, total: u32) -> Result<St
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_signal_reaches_only_the_selected_executions() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
-    let (client, cli) = (server.client()?, server.commands());
+    let client = server.client()?;
+    let cli = server.commands();
     publish(&client, ORDER).await?;
     publish(&client, FOLLOW_UP).await?;
     let mut orders = Vec::new();
@@ -72,7 +73,8 @@ async fn a_signal_reaches_only_the_selected_executions() -> Result<()> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn resuming_a_batch_leaves_other_holds_alone() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
-    let (client, cli) = (server.client()?, server.commands());
+    let client = server.client()?;
+    let cli = server.commands();
     publish(&client, ORDER).await?;
     // Give one customer more executions than the 32 batch markers that a customer record keeps.
     for number in 0..40 {
@@ -99,7 +101,8 @@ async fn resuming_a_batch_leaves_other_holds_alone() -> Result<()> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_selection_follows_executions_through_a_merge() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
-    let (client, cli) = (server.client()?, server.commands());
+    let client = server.client()?;
+    let cli = server.commands();
     publish(&client, ORDER).await?;
     link_identifiers(&client).await?;
     let held = order(&client, "visitor=v", 1, 10).await?;
@@ -123,7 +126,8 @@ async fn the_selection_follows_executions_through_a_merge() -> Result<()> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn resuming_a_batch_releases_a_run_that_inherited_its_hold() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
-    let (client, cli) = (server.client()?, server.commands());
+    let client = server.client()?;
+    let cli = server.commands();
     publish(&client, ORDER).await?;
     link_identifiers(&client).await?;
     order(&client, "visitor=v", 1, 10).await?;

@@ -90,7 +90,8 @@ fn has_ended(batch: &wire::Batch) -> bool {
 }
 
 async fn results(client: &Client, number: u64) -> Result<Vec<wire::BatchResult>> {
-    let (mut all, mut token) = (Vec::new(), String::new());
+    let mut all = Vec::new();
+    let mut token = String::new();
     loop {
         let page = client.batch_results(number, None, &token).await?;
         all.extend(page.results);
@@ -119,7 +120,8 @@ async fn check_reminded(client: &Client, number: u64, ids: &[String]) -> Result<
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn each_operation_applies_to_the_executions_that_match() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
-    let (client, cli) = (server.client()?, server.commands());
+    let client = server.client()?;
+    let cli = server.commands();
     publish(&client, TRIAL).await?;
     enter(&client, 0..12).await?;
     send(&client, signal("shop.paid", "paid", "visitor=v11")).await?;
@@ -176,13 +178,15 @@ async fn each_operation_applies_to_the_executions_that_match() -> Result<()> {
         ..Default::default()
     });
     let trials = wire::ExecutionFilter { journeys: vec!["trial".into()], ..Default::default() };
-    let (spec, command) = (BatchSpec::new(migrate, trials), Command::new("ann", "fix"));
+    let spec = BatchSpec::new(migrate, trials);
+    let command = Command::new("ann", "fix");
     let started = client.start_batch(&spec, &command).await?;
     let number = started.batch.context("a batch")?.number;
     ensure!(done(&client.wait_for_batch(number).await?) == 8);
     ensure!(count(&cli, "--stage nudged --version 2").await? == 8);
 
-    let (erase, options) = (Command::new("ann", "request"), EraseOptions::default());
+    let erase = Command::new("ann", "request");
+    let options = EraseOptions::default();
     let visitor = who("visitor=v0");
     client.erase_customer(&visitor, &erase, options).await?;
     let erased = results(&client, 1).await?;
@@ -193,7 +197,8 @@ async fn each_operation_applies_to_the_executions_that_match() -> Result<()> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_signal_that_the_journey_drops_is_reported_as_refused() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
-    let (client, cli) = (server.client()?, server.commands());
+    let client = server.client()?;
+    let cli = server.commands();
     publish(&client, TRIAL).await?;
     enter(&client, 0..2).await?;
     cli.ends(0, &words("journey deactivate trial --mode drop")).await?;
@@ -220,7 +225,8 @@ async fn all_failed_actions_are_retried_or_skipped() -> Result<()> {
     let shop = Hook::listen(b"").await?;
     shop.answer_always(400);
     let server = Server::start(Setup::default()).await?;
-    let (client, cli) = (server.client()?, server.commands());
+    let client = server.client()?;
+    let cli = server.commands();
     let endpoint = wire::Endpoint {
         name: "shop".into(),
         url: shop.url().into(),
@@ -254,7 +260,8 @@ async fn all_failed_actions_are_retried_or_skipped() -> Result<()> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_batch_can_be_paused_and_cancelled_and_takes_no_later_entrants() -> Result<()> {
     let mut server = Server::start(Setup::default().many_checkpoints()).await?;
-    let (client, cli) = (server.client()?, server.commands());
+    let client = server.client()?;
+    let cli = server.commands();
     publish(&client, TRIAL).await?;
     let mut ids = enter(&client, 0..100).await?;
     let number = remind_all(&client, 2).await?;
@@ -265,7 +272,8 @@ async fn a_batch_can_be_paused_and_cancelled_and_takes_no_later_entrants() -> Re
     let pending = results(&client, number).await?;
     let last = pending.last().context("a result")?;
     ensure!(last.outcome() == BatchOutcome::Pending);
-    let (ended, stop) = (ExecutionRef::Id(last.execution.clone()), Command::new("ann", "test"));
+    let ended = ExecutionRef::Id(last.execution.clone());
+    let stop = Command::new("ann", "test");
     client.stop(&ended, None, &stop).await?;
 
     // Delete the checkpoints, so that the batch's selection must be rebuilt from history and the log.
@@ -297,7 +305,8 @@ async fn a_batch_can_be_paused_and_cancelled_and_takes_no_later_entrants() -> Re
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_version_cannot_be_deleted_while_a_batch_names_it() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
-    let (client, cli) = (server.client()?, server.commands());
+    let client = server.client()?;
+    let cli = server.commands();
     publish(&client, TRIAL).await?;
     let ids = enter(&client, 0..40).await?;
     let slow = words("batch start hold --journey trial --version 1 --rate 1 --reason test --yes");
@@ -347,7 +356,8 @@ async fn each_execution_changes_once_despite_merges_and_a_kill() -> Result<()> {
 #[ignore = "slow"]
 async fn a_restored_batch_is_paused_and_then_continues() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
-    let (client, cli) = (server.client()?, server.commands());
+    let client = server.client()?;
+    let cli = server.commands();
     publish(&client, TRIAL).await?;
     let ids = enter(&client, 0..200).await?;
     ensure!(run(&cli, "hold --customer visitor=v0").await?[1] == 1);

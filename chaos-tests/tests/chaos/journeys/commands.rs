@@ -54,7 +54,8 @@ async fn actions(client: &Client, who: &Identifier) -> Result<Vec<String>> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_override_applies_once_and_only_to_the_expected_visit() -> Result<()> {
     let (mut server, client) = begun(&["bare", "full"]).await?;
-    let (bare, full) = (customer("bare"), customer("full"));
+    let bare = customer("bare");
+    let full = customer("full");
     let there = latest(&bare, "hand");
 
     let late = Command { expected_visit: Some(7), ..command("late") };
@@ -151,7 +152,8 @@ async fn while_held_signals_wait_and_are_released_in_order_over_a_kill() -> Resu
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_stopped_execution_stays_stopped() -> Result<()> {
     let (mut server, client) = begun(&["ann", "bob"]).await?;
-    let (ann, bob) = (customer("ann"), customer("bob"));
+    let ann = customer("ann");
+    let bob = customer("bob");
     let there = latest(&ann, "hand");
     let error = client.stop(&there, Some("Not A Slug"), &command("bad")).await;
     ensure!(error.as_ref().is_err_and(|e| e.message().contains("not a valid name")), "{error:?}");

@@ -57,7 +57,8 @@ fn fate(receipt: &Receipt) -> String {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn held_signals_and_timers_wait_and_are_taken_in_order() -> Result<()> {
     let (mut server, client) = begun(&["ann", "bob"]).await?;
-    let (ann, bob) = (customer("ann"), customer("bob"));
+    let ann = customer("ann");
+    let bob = customer("bob");
     let info = client.deactivate("steps", Deactivation::Hold, "story").await?;
     ensure!(info.state() == JourneyState::Held);
     ensure!(fate(&send(&client, signal("a.up", &ann, "up")).await?) == "held");

@@ -53,7 +53,8 @@ async fn join(client: &Client, customers: Range<u32>) -> Result<[usize; 3]> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn caps_are_exact_across_nodes_restarts_and_versions() -> Result<()> {
     let mut cluster = Cluster::start(3, Setup::default().many_checkpoints()).await?;
-    let (client, cli) = (cluster.client()?, cluster.commands());
+    let client = cluster.client()?;
+    let cli = cluster.commands();
     publish(&client, LAUNCH).await?;
     let first = join(&client, 0..15).await?;
     ensure!(first == [7, 8, 0], "{first:?}");

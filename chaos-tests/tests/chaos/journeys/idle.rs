@@ -32,7 +32,8 @@ async fn log_in(client: &Client, who: &Identifier, id: &str, before: i64) -> Res
 }
 
 async fn fires_once_at(server: &Server, who: &Identifier, due: i64) -> Result<()> {
-    let (client, clock) = (&server.client()?, server.faults()?);
+    let client = &server.client()?;
+    let clock = server.faults()?;
     // Let the last second pass in real time, so that a timer that fires early is caught.
     clock.skip_to(due - 1_000_000)?;
     until_execution(client, who, "quiet", "is dormant", |e| e.stage == "dormant").await?;
@@ -46,7 +47,8 @@ async fn a_restarted_period_survives_a_kill_but_not_an_erasure() -> Result<()> {
     let mut server = Server::start(Setup::default().with_faults()).await?;
     let client = server.client()?;
     publish(&client, JOURNEY).await?;
-    let (ann, bo) = (customer("ann"), customer("bo"));
+    let ann = customer("ann");
+    let bo = customer("bo");
     send(&client, signal("app.signup", &bo, "bo-0")).await?;
     log_in(&client, &bo, "bo-1", now()).await?;
     erase(&server.commands(), "id=bo").await?;
@@ -64,7 +66,8 @@ async fn a_restarted_period_survives_a_kill_but_not_an_erasure() -> Result<()> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_merge_counts_only_the_logins_that_pass_where() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
-    let (client, cli) = (server.client()?, server.commands());
+    let client = server.client()?;
+    let cli = server.commands();
     cli.ends(0, &["identity", "put", "id", "device"]).await?;
     let filtered = JOURNEY.replace("for: 1h", "for: 1h, where: signal.data.human");
     publish(&client, &filtered).await?;
@@ -76,7 +79,8 @@ async fn a_merge_counts_only_the_logins_that_pass_where() -> Result<()> {
     // record.
     for (name, in_journey) in [("ann", 0), ("bo", 1)] {
         let both = [customer(name), Identifier::new("device", name)];
-        let (inside, outside) = (&both[in_journey], &both[1 - in_journey]);
+        let inside = &both[in_journey];
+        let outside = &both[1 - in_journey];
         let id = |number: u8| format!("{name}-{number}");
         send(&client, signal("app.signup", inside, &id(0))).await?;
         let before = now();
@@ -101,7 +105,8 @@ async fn an_import_counts_earlier_logins_up_to_their_first_gap() -> Result<()> {
     const DAY: i64 = 86_400_000_000;
     let setup = Setup::default().many_checkpoints();
     let server = Server::start(setup.env("SOJOURN_LIMITS__DEDUP_SECONDS", "1")).await?;
-    let (client, cli) = (server.client()?, server.commands());
+    let client = server.client()?;
+    let cli = server.commands();
     publish(&client, &JOURNEY.replace("1h", "14d")).await?;
     let today = now();
     let ago = |days: i64| Timestamp::from_microsecond(today - days * DAY);
@@ -154,7 +159,8 @@ async fn a_hold_after_a_restore_lets_resent_activity_count() -> Result<()> {
     let folder = tempfile::tempdir()?;
     let place = folder.path().display().to_string();
     let server = Server::start(Setup::default()).await?;
-    let (client, ann) = (server.client()?, customer("ann"));
+    let client = server.client()?;
+    let ann = customer("ann");
     publish(&client, JOURNEY).await?;
     send(&client, signal("app.signup", &ann, "0")).await?;
     let due = log_in(&client, &ann, "1", now()).await?;
@@ -162,7 +168,8 @@ async fn a_hold_after_a_restore_lets_resent_activity_count() -> Result<()> {
     drop(server);
 
     let (copy, _) = restored(&place, Setup::default().with_faults()).await?;
-    let (client, cli) = (copy.client()?, copy.commands());
+    let client = copy.client()?;
+    let cli = copy.commands();
     cli.ends(0, &["journey", "deactivate", "quiet", "--mode", "hold"]).await?;
     cli.ends(0, &["cluster", "begin-restored"]).await?;
     copy.faults()?.skip_to(due)?;

@@ -71,12 +71,14 @@ async fn positions(client: &Client, names: &[&str]) -> Result<Vec<String>> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_plan_predicts_the_migration_and_a_rollback_reverses_it() -> Result<()> {
     let mut server = Server::start(Setup::default()).await?;
-    let (client, cli) = (server.client()?, server.commands());
+    let client = server.client()?;
+    let cli = server.commands();
     publish(&client, FIRST).await?;
     for (name, seats) in [("ann", 2), ("bob", 50), ("cat", 50)] {
         enter(&client, name, seats).await?;
     }
-    let (cat, command) = (latest(&customer("cat"), "trial"), Command::new("ann", "check"));
+    let cat = latest(&customer("cat"), "trial");
+    let command = Command::new("ann", "check");
     client.hold(&cat, &command).await?;
     let before = execution(&client, &customer("ann"), "trial").await?;
     publish(&client, SECOND).await?;
@@ -104,7 +106,8 @@ async fn the_plan_predicts_the_migration_and_a_rollback_reverses_it() -> Result<
     cli.ends(0, &words(&format!("{migrate} {run}"))).await?;
     // The state is rebuilt from the log.
     server.crash().await?;
-    let (client, cli) = (server.client()?, server.commands());
+    let client = server.client()?;
+    let cli = server.commands();
     ensure!(positions(&client, &names).await? == ["2 trying", "2 offered", "2 trying"]);
     let report = cli.json(&words("journey report trial --version 2")).await?;
     ensure!([&report["active"], &report["migrated_in"]] == [3, 3], "{report}");
@@ -133,7 +136,8 @@ async fn the_plan_predicts_the_migration_and_a_rollback_reverses_it() -> Result<
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_share_migrates_the_same_customers_every_time() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
-    let (client, cli) = (server.client()?, server.commands());
+    let client = server.client()?;
+    let cli = server.commands();
     publish(&client, FIRST).await?;
     for number in 0..40 {
         enter(&client, &format!("c{number}"), 1).await?;
@@ -168,7 +172,8 @@ async fn a_waiting_email_is_sent_by_the_rules_of_its_own_version() -> Result<()>
     let was_tried = |e: &Execution| e.owed.iter().any(|owed| owed.next.is_some());
     let waiting = until_execution(&client, &ann, "trial", "is retried", was_tried).await?;
     publish(&client, SECOND).await?;
-    let (reference, command) = (latest(&ann, "trial"), Command::new("ann", "fix"));
+    let reference = latest(&ann, "trial");
+    let command = Command::new("ann", "fix");
     client.migrate(&reference, &first_to_second(), &command).await?;
     let again = client.migrate(&reference, &first_to_second(), &command).await?;
     ensure!(again.duplicate, "{again:?}");
@@ -195,7 +200,8 @@ async fn facts_are_filled_from_before_a_merge() -> Result<()> {
     send(&client, merges::signal("web.login", "2", "visitor=v1 email=ada@example.org")).await?;
     send(&client, merges::signal("web.demo.booked", "3", "email=ada@example.org crm=7")).await?;
     publish(&client, SECOND).await?;
-    let (reference, command) = (ExecutionRef::Id(id.clone()), Command::new("ann", "fix"));
+    let reference = ExecutionRef::Id(id.clone());
+    let command = Command::new("ann", "fix");
     client.migrate(&reference, &first_to_second(), &command).await?;
     let found = by_id(&client, &id).await?;
     ensure!(found.stage == "offered" && found.version == 2, "{found:?}");

@@ -36,7 +36,8 @@ stages:
 "#;
 
 async fn start() -> Result<(Server, Client, MailRelay, Hook)> {
-    let (relay, hook) = (MailRelay::listen(0).await?, Hook::listen(b"").await?);
+    let relay = MailRelay::listen(0).await?;
+    let hook = Hook::listen(b"").await?;
     let setup = Setup::default()
         .with_faults()
         .env("SOJOURN_EMAIL__RELAY", &relay.url())

@@ -79,7 +79,8 @@ async fn every_kind_of_timer_survives_a_kill_between_arming_and_firing() -> Resu
         send(&client, signal(&format!("t.{name}"), &who, "start")).await?;
     }
     // Add two customers whose timers must not move them: one leaves the stage, and the other sends the awaited signal.
-    let (left, opened) = (customer("left"), customer("opened"));
+    let left = customer("left");
+    let opened = customer("opened");
     send(&client, signal("t.delay", &left, "start")).await?;
     send(&client, signal("t.up", &left, "up")).await?;
     send(&client, signal("t.absence", &opened, "start")).await?;

@@ -161,7 +161,8 @@ async fn a_broadcast_needs_a_ceiling_and_is_sent_once_to_those_who_may_get_it() 
     let later = set(client, "email=c0@example.org", json!({ "seats": 3 })).await?;
     ensure!(later.parts.is_empty(), "{later:?}");
 
-    let (mails, site) = (shop.relay.got(), shop.server.http_address());
+    let mails = shop.relay.got();
+    let site = shop.server.http_address();
     let html = mails[0].part("text/html");
     let click = &html[html.find("/mail/c/").context("a tracked link")?..];
     http::ask(site, click.split('"').next().unwrap_or_default()).await?;
@@ -235,7 +236,8 @@ async fn waiting_emails_follow_departures_merges_and_erasures() -> Result<()> {
     set(client, "email=c1@example.org", json!({ "plan": "free" })).await?;
     let merge = "customer merge email=c2@example.org --into email=c3@example.org --reason test";
     run(&cli, 0, merge).await?;
-    let (gone, command) = (who("email=c4@example.org"), Command::new("ann", "test"));
+    let gone = who("email=c4@example.org");
+    let command = Command::new("ann", "test");
     client.erase_customer(&gone, &command, EraseOptions::default()).await?;
     run(&cli, 0, "sending resume").await?;
     let counts = sent(client).await?;
@@ -321,7 +323,8 @@ async fn a_restored_broadcast_is_paused_with_its_waiting_emails() -> Result<()> 
 
     let relay = MailRelay::listen(0).await?;
     let (server, _) = restored(&place, with_relay(setup(), &relay.url())).await?;
-    let (client, cli) = (server.client()?, server.commands());
+    let client = server.client()?;
+    let cli = server.commands();
     client.cluster_begin_restored("test").await?;
     run(&cli, 0, "sending resume").await?;
     tokio::time::sleep(Duration::from_secs(2)).await;

@@ -139,7 +139,8 @@ async fn run_campaign(count: usize, early_leavers: usize) -> Result<()> {
         let id = mail.header("Message-ID");
         ensure!(*ids.entry(&mail.to).or_insert(id.clone()) == id, "a repeat has another id");
     }
-    let (withheld, repeats) = (count - ids.len(), got.len() - ids.len());
+    let withheld = count - ids.len();
+    let repeats = got.len() - ids.len();
     eprintln!(
         "{count} messages: {} arrived, {withheld} withheld of {} who left, {repeats} repeats",
         ids.len(),

@@ -285,7 +285,8 @@ async fn the_report_counts_each_email_once_and_follows_it_to_a_new_version() -> 
             .map(|m| format!("{} {} {} {} {}", m.place, m.label, m.sent, m.opened, m.clicked));
         Ok(rows.collect::<Vec<_>>())
     };
-    let (all, first) = (counts(None).await?, counts(Some(1)).await?);
+    let all = counts(None).await?;
+    let first = counts(Some(1)).await?;
     ensure!(all == ["stage/placed/enter/1 thanks 4 3 2"], "{all:?}");
     ensure!(first == ["stage/placed/enter/0 thanks 3 2 2"], "{first:?}");
     let text = server.commands().ends(0, &["journey", "report", "order"]).await?;
@@ -360,7 +361,8 @@ async fn collects_mail(nodes: &str) -> Result<()> {
         Ok(rest.and_then(|rest| Some(rest.split_once(' ')?.0.to_owned())))
     });
     let url = url.await?;
-    let (client, cli) = (Client::connect(&url).await?, Cli::of(&url));
+    let client = Client::connect(&url).await?;
+    let cli = Cli::of(&url);
     client.put_template("thanks", THANKS, None, "test").await?;
     let published = client.publish(ORDER, "test").await?;
     ensure!(published.problems.is_empty(), "{:?}", published.problems);

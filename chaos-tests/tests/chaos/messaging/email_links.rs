@@ -69,7 +69,8 @@ fn event(kind: &str, who: &Identifier) -> sojourn_client::Signal {
 
 /// Has a journey write to `WHO@example.org`, and returns the email unless it was skipped.
 async fn mail(shop: &Shop, journey: &str, who: &str) -> Result<Option<Mail>> {
-    let (to, home) = (format!("{who}@example.org"), format!("{who}@home.example"));
+    let to = format!("{who}@example.org");
+    let home = format!("{who}@home.example");
     let attributes = match journey {
         "own" | "repeated" => json!({ "email": to }),
         "unclear" => json!({}),
@@ -170,7 +171,8 @@ stages:
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn nothing_from_before_an_erasure_brings_the_customer_back() -> Result<()> {
     let shop = open().await?;
-    let (client, before) = (&shop.client, Timestamp::now());
+    let client = &shop.client;
+    let before = Timestamp::now();
     publish(client, REFERRAL).await?;
     shop.tell("friend.joined", "friend", json!({ "referrer": "gone8" })).await?;
     let mut sent = Vec::new();

@@ -59,7 +59,8 @@ async fn waiting_email_follows_the_saved_settings() -> Result<()> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_password_needs_a_key_and_stays_with_its_relay() -> Result<()> {
     let shop = without_relay().await?;
-    let (cli, client) = (shop.server.commands(), &shop.client);
+    let cli = shop.server.commands();
+    let client = &shop.client;
     let other = MailRelay::listen(0).await?;
     let settings = |relay: String, user: &str| EmailSettings {
         relay,
@@ -91,7 +92,8 @@ async fn a_password_needs_a_key_and_stays_with_its_relay() -> Result<()> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn pictures_are_sent_pulled_and_restored() -> Result<()> {
     let shop = without_relay().await?;
-    let (cli, client) = (shop.server.commands(), &shop.client);
+    let cli = shop.server.commands();
+    let client = &shop.client;
     let dir = shop.server.scratch().display().to_string();
     use_relay(&cli, 0, &shop.relay).await?;
     std::fs::write(format!("{dir}/t.md"), "Subject: Hi\n\n![Logo](picture:logo.gif)")?;
@@ -169,8 +171,8 @@ async fn pictures_are_sent_pulled_and_restored() -> Result<()> {
 #[ignore = "slow"]
 async fn every_node_has_the_settings_and_serves_the_pictures() -> Result<()> {
     let cluster = Cluster::start(2, Setup::default()).await?;
-    let (client, relay) =
-        (cluster.client()?.with_deadline(DEADLINE_MAX), MailRelay::listen(0).await?);
+    let client = cluster.client()?.with_deadline(DEADLINE_MAX);
+    let relay = MailRelay::listen(0).await?;
     let cli = cluster.node(0).commands();
     says(&run(&cli, 1, "secret create-key").await?, "several nodes")?;
     use_relay(&cli, 0, &relay).await?;

@@ -66,7 +66,8 @@ async fn an_email_says_what_its_template_says_and_users_text_stays_text() -> Res
     .await?;
     let got = relay.got();
     ensure!(got.len() == 2, "{got:?}");
-    let (first, second) = (&got[0], &got[1]);
+    let first = &got[0];
+    let second = &got[1];
     ensure!(first.to == "ann@example.org" && first.header("Bcc").is_empty(), "{first:?}");
     ensure!(first.header("From") == "\"The shop\" <shop@example.org>", "{}", first.raw);
     ensure!(first.header("Subject") == "Hello Ann <b> Bcc: all@example.org", "{}", first.raw);

@@ -56,7 +56,8 @@ async fn until_status(cli: &Cli, words: &str) -> Result<()> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn paused_messages_wait_until_they_are_resumed_or_discarded() -> Result<()> {
     let mut shop = Shop::open(Setup::default().env("SOJOURN_EMAIL__CONNECTIONS", "1")).await?;
-    let (cli, hook) = (shop.server.commands(), Hook::listen(b"").await?);
+    let cli = shop.server.commands();
+    let hook = Hook::listen(b"").await?;
     run(&cli, 0, &format!("endpoint put crm --url {}", hook.url())).await?;
     for journey in [NEWS, SCORE, SYNC] {
         publish(&shop.client, journey).await?;
@@ -148,7 +149,8 @@ async fn a_pause_and_its_discard_survive_a_failover() -> Result<()> {
     let setup = Setup { shards: 4, ..with_relay(Setup::default(), &relay.url()) };
     let mut cluster = Cluster::start(3, setup).await?;
     let client = cluster.client()?.with_deadline(DEADLINE_MAX);
-    let (other, scope) = (client.with_workspace("other"), SendingScope::Workspace);
+    let other = client.with_workspace("other");
+    let scope = SendingScope::Workspace;
     publish(&client, NEWS).await?;
     publish(&other, NEWS).await?;
     let news = |who: &str| {
@@ -173,7 +175,8 @@ async fn a_pause_and_its_discard_survive_a_failover() -> Result<()> {
     ensure!(client.discard_messages(&paused.pauses[0], None, "test").await.is_err());
 
     // A handover that fails must not leave its shard paused.
-    let (impatient, dead) = (client.with_deadline(Duration::from_secs(2)), cluster.id(coordinator));
+    let impatient = client.with_deadline(Duration::from_secs(2));
+    let dead = cluster.id(coordinator);
     let transfers = (0..4).map(|shard| impatient.cluster_transfer(shard, dead, "test"));
     ensure!(futures::future::join_all(transfers).await.iter().any(Result::is_err));
     send(&client, news("later")?).await?;
@@ -189,7 +192,8 @@ async fn a_pause_and_its_discard_survive_a_failover() -> Result<()> {
 async fn a_long_pause_keeps_messages_in_order_and_a_merge_does_not_delay_them() -> Result<()> {
     let setup = Setup::default().with_faults();
     let shop = Shop::open(setup.env("SOJOURN_EMAIL__CONNECTIONS", "1")).await?;
-    let (cli, hook) = (shop.server.commands(), Hook::listen(b"").await?);
+    let cli = shop.server.commands();
+    let hook = Hook::listen(b"").await?;
     run(&cli, 0, &format!("endpoint put crm --url {}", hook.url())).await?;
     run(&cli, 0, "identity put id").await?;
     publish(&shop.client, WELCOME).await?;

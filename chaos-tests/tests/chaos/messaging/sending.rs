@@ -194,7 +194,8 @@ stages:
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn calls_and_webhooks_that_the_policy_names_are_checked_like_email() -> Result<()> {
     let shop = Shop::open(Setup::default()).await?;
-    let (push, crm) = (Hook::listen(b"").await?, Hook::listen(b"").await?);
+    let push = Hook::listen(b"").await?;
+    let crm = Hook::listen(b"").await?;
     for (name, hook) in [("push", &push), ("crm", &crm)] {
         let endpoint =
             Endpoint { name: name.into(), url: hook.url().into(), ..Endpoint::default() };

@@ -114,7 +114,8 @@ async fn starttls_and_login_work_with_a_third_party_server() -> Result<()> {
         params.distinguished_name.push(DnType::CommonName, "test authority");
         anyhow::Ok(CertifiedIssuer::self_signed(params, KeyPair::generate()?)?)
     };
-    let (trusted, key) = (authority()?, KeyPair::generate()?);
+    let trusted = authority()?;
+    let key = KeyPair::generate()?;
     let certificate =
         CertificateParams::new(["127.0.0.1".to_owned()])?.signed_by(&key, &trusted)?;
     let mut relay = tokio::process::Command::new(python)

@@ -25,7 +25,8 @@ async fn an_earlier_version_uses_its_template_until_its_customers_have_left() ->
         .env("SOJOURN_EMAIL__RELAY", &relay.url())
         .env("SOJOURN_EMAIL__FROM", "shop@example.org");
     let mut server = Server::start(setup).await?;
-    let (client, cli) = (server.client()?, server.commands());
+    let client = server.client()?;
+    let cli = server.commands();
     let versions = async |name: &str| -> Result<Vec<u32>> {
         let template = client.template(name).await?.context("the template")?;
         Ok(template.used_by.into_iter().flat_map(|u| u.versions).collect())
@@ -52,7 +53,8 @@ async fn an_earlier_version_uses_its_template_until_its_customers_have_left() ->
     // After a restart, the search must also find the email in a customer record that has not been decoded yet.
     server.stop().await?;
     server.again().await?;
-    let (client, cli) = (server.client()?, server.commands());
+    let client = server.client()?;
+    let cli = server.commands();
     says(&cli.ends(1, &["template", "delete", "old"]).await?, "needed by 1 waiting email")?;
     cli.ends(0, &["template", "delete", "unused"]).await?;
     client.resume_sending(SendingScope::Workspace, "test").await?;

@@ -134,7 +134,8 @@ async fn crash(server: &mut Server) -> Result<Client> {
 async fn stalled_customers_fire_once_and_resolve_at_half_the_threshold() -> Result<()> {
     let relay = MailRelay::listen(0).await?;
     let mut server = Server::start(with_relay(Setup::default(), &relay.url())).await?;
-    let (client, cli) = (server.client()?, server.commands());
+    let client = server.client()?;
+    let cli = server.commands();
     publish(&client, TRIAL).await?;
     let api = pager(&cli).await?;
     run(&cli, 0, "alert recipient add --email ops@example.org").await?;
@@ -241,7 +242,8 @@ async fn a_failing_relay_fires_but_a_bounce_does_not() -> Result<()> {
 #[ignore = "slow"]
 async fn a_regular_signal_is_missed_without_any_rule() -> Result<()> {
     let mut server = Server::start(Setup::default().with_faults()).await?;
-    let (client, cli) = (server.client()?, server.commands());
+    let client = server.client()?;
+    let cli = server.commands();
     publish(&client, TRIAL).await?;
     let api = pager(&cli).await?;
     run(&cli, 0, "alert set stalled --off").await?;
@@ -272,7 +274,8 @@ async fn a_regular_signal_is_missed_without_any_rule() -> Result<()> {
 #[ignore = "slow"]
 async fn frequent_overrides_fire_without_any_settings_and_age_out() -> Result<()> {
     let mut server = Server::start(Setup::default().with_faults()).await?;
-    let (client, cli) = (server.client()?, server.commands());
+    let client = server.client()?;
+    let cli = server.commands();
     publish(&client, TRIAL).await?;
     tell(&client, "trial.started", 0..5).await?;
     for n in 0..5 {

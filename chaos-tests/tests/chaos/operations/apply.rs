@@ -81,7 +81,8 @@ fn read_all(root: &Path, folder: &Path, texts: &mut BTreeMap<String, String>) ->
 
 /// Pulls a workspace into a new directory, and returns that with its files.
 pub async fn pull(cli: &Cli) -> Result<(Files, BTreeMap<String, String>)> {
-    let (files, mut texts) = (Files::new()?, BTreeMap::new());
+    let files = Files::new()?;
+    let mut texts = BTreeMap::new();
     let root = files.path("");
     cli.ends(0, &["pull", &root]).await?;
     read_all(Path::new(&root), Path::new(&root), &mut texts)?;
@@ -115,8 +116,10 @@ fn changes(output: &Value) -> Vec<String> {
 #[ignore = "slow"]
 async fn a_directory_with_one_error_changes_nothing() -> Result<()> {
     let bench = Bench::start().await?;
-    let (cli, files) = (bench.server.commands(), &bench.files);
-    let (site, empty) = (write_directory(files)?, pull(&cli).await?.1);
+    let cli = bench.server.commands();
+    let files = &bench.files;
+    let site = write_directory(files)?;
+    let empty = pull(&cli).await?.1;
     let apply = format!("apply {site}");
     for (path, from, to, error) in MISTAKES {
         edit(files, path, from, to)?;
@@ -213,7 +216,8 @@ async fn edits_are_kept_and_copied(bench: &Bench) -> Result<()> {
 }
 
 async fn state_survives_an_update(bench: &Bench, site: &str) -> Result<()> {
-    let (files, apply) = (&bench.files, format!("apply {site}"));
+    let files = &bench.files;
+    let apply = format!("apply {site}");
     let url = bench.client.hook("form").await?.address;
     bench.run(0, "journey deactivate welcome --mode drain").await?;
     bench.run(0, "path deactivate signups").await?;
@@ -244,7 +248,8 @@ async fn state_survives_an_update(bench: &Bench, site: &str) -> Result<()> {
 }
 
 async fn only_prune_deletes(bench: &Bench, site: &str) -> Result<()> {
-    let (cli, files) = (bench.server.commands(), &bench.files);
+    let cli = bench.server.commands();
+    let files = &bench.files;
     bench.journey("busy", "call: { to: nobody, await: it }", "true").await?;
     send(&bench.client, signal("busy.go", &customer("ann"), "1")).await?;
     for path in ["hooks/form.yaml", "templates/hello.de.md"] {
@@ -302,7 +307,8 @@ async fn a_broken_connection_is_reported(bench: &Bench) -> Result<()> {
     }
     let listener = TcpListener::bind("127.0.0.1:0").await?;
     let cli = Cli::of(format!("http://{}", listener.local_addr()?));
-    let (server, seen) = (bench.server.url(), Arc::new(AtomicUsize::new(0)));
+    let server = bench.server.url();
+    let seen = Arc::new(AtomicUsize::new(0));
     let proxy = tokio::spawn(async move {
         while let Ok((client, _)) = listener.accept().await {
             let address = server.trim_start_matches("http://").to_owned();

@@ -34,11 +34,13 @@ const EDITS: &[(&str, &str)] = &[
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn changes_made_elsewhere_are_reported_kept_or_overwritten() -> Result<()> {
     let bench = Bench::start().await?;
-    let (cli, files) = (bench.server.commands(), &bench.files);
+    let cli = bench.server.commands();
+    let files = &bench.files;
     let site = write_directory(files)?;
     files.write("site/uploaded-pictures/logo.gif", "GIF89a one")?;
     let apply = format!("apply {site} --prune");
-    let (stop, keep) = (format!("{apply} --on-drift stop"), format!("{apply} --on-drift keep"));
+    let stop = format!("{apply} --on-drift stop");
+    let keep = format!("{apply} --on-drift keep");
     bench.run(0, &stop).await?;
     for (path, from, to) in [
         ("journeys/welcome.yaml", "after: 1d", "after: 2d"),
@@ -93,11 +95,12 @@ async fn records_need_the_permission_to_change_their_definitions() -> Result<()>
     let files = Files::new()?;
     let guarded = Guarded::start_with(2, files.setup()).await?;
     files.write("site/templates/a.md", "Subject: One\n\nHello\n")?;
-    let (site, edit) =
-        (files.path("site"), files.write("mine/templates/a.md", "Subject: Two\n\nHello\n")?);
+    let site = files.path("site");
+    let edit = files.write("mine/templates/a.md", "Subject: Two\n\nHello\n")?;
     let writer = guarded.token_with("default", &["journeys.read", "journeys.publish"]).await?;
     let reader = guarded.token_with("default", &["journeys.read"]).await?;
-    let (stop, adopt) = (["apply", &site, "--on-drift", "stop"], ["apply", &files.path("mine")]);
+    let stop = ["apply", &site, "--on-drift", "stop"];
+    let adopt = ["apply", &files.path("mine")];
     guarded.ends(&writer, 0, &stop).await?;
     guarded.ends(&writer, 0, &["template", "put", "a", &edit]).await?;
     says(&guarded.ends(&reader, 0, &adopt).await?, "no changes")?;
@@ -149,7 +152,8 @@ stages:
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn templates_are_checked_against_every_version_in_use() -> Result<()> {
     let bench = Bench::start().await?;
-    let (files, site) = (&bench.files, bench.files.path("site"));
+    let files = &bench.files;
+    let site = bench.files.path("site");
     files.write("site/templates/brand.md", "{{ content }}")?;
     let deploy = async |variable: &str, value: &str| {
         files.write("site/journeys/trial.yaml", &TRIAL.replace("NAME", variable))?;

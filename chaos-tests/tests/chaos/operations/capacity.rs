@@ -174,7 +174,8 @@ async fn report(server: &Server, stage: &str) -> Result<()> {
         let kib = line.context(field)?.trim_end_matches("kB").trim();
         Ok(kib.parse::<usize>()? >> 10)
     };
-    let (resident, peak) = (mib("VmRSS:")?, mib("VmHWM:")?);
+    let resident = mib("VmRSS:")?;
+    let peak = mib("VmHWM:")?;
     let checkpoint = metric(server, "sojourn_catalog_checkpoint_bytes").await? >> 20;
     eprintln!(
         "{stage}: {resident} MiB resident, {peak} MiB at peak, checkpoint of {checkpoint} MiB"
@@ -196,8 +197,10 @@ async fn a_large_catalog_takes_opt_outs_and_erasures_and_is_restored() -> Result
     server.ready().await?;
     report(&server, "started").await?;
 
-    let (client, cli) = (server.client()?, server.commands());
-    let (new, erased) = (suppression(scaled(SUPPRESSIONS)), suppression(6).address);
+    let client = server.client()?;
+    let cli = server.commands();
+    let new = suppression(scaled(SUPPRESSIONS));
+    let erased = suppression(6).address;
     ensure!(client.add_suppressions(vec![new.clone()], "ann").await?.added == 1);
     let customer = format!("email={erased}");
     let flags = ["--reason", "ticket", "--allow-unknown", "--yes"];

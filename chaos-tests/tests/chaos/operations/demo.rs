@@ -139,7 +139,8 @@ async fn the_sample_company_is_loaded_once_and_stays_alive() -> Result<()> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_real_relay_gets_no_sample_email() -> Result<()> {
-    let (folder, relay) = (tempfile::tempdir()?, MailRelay::listen(0).await?);
+    let folder = tempfile::tempdir()?;
+    let relay = MailRelay::listen(0).await?;
     let mut demo = command("demo", folder.path())?;
     demo.env("SOJOURN_EMAIL__RELAY", relay.url()).env("SOJOURN_EMAIL__FROM", "shop@example.org");
     let (_demo, client) = start(&mut demo, folder.path()).await?;

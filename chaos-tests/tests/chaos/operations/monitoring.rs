@@ -42,7 +42,8 @@ async fn reaches(server: &Server, series: &str, test: impl Fn(f64) -> bool) -> R
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn delays_appear_in_the_metrics_and_clear_again() -> Result<()> {
     let setup = Setup::default().with_faults();
-    let (server, hook) = (Server::start(setup).await?, Hook::listen(b"none").await?);
+    let server = Server::start(setup).await?;
+    let hook = Hook::listen(b"none").await?;
     let client = server.client()?;
     let endpoint = Endpoint { name: "hook".into(), url: hook.url().into(), ..Endpoint::default() };
     let throttled = Endpoint { rate: 0.01, ..endpoint.clone() };

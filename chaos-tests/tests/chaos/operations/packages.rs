@@ -43,7 +43,8 @@ async fn notified(manager: &UnixDatagram, expected: &str) -> Result<()> {
 
 /// Runs dpkg on a scratch root, which has none of the package's dependencies.
 async fn dpkg(root: &Path, action: &str, package: &str) -> Result<String> {
-    let (at, log) = (text(root), text(&root.join("dpkg.log")));
+    let at = text(root);
+    let log = text(&root.join("dpkg.log"));
     let mut dpkg = command("fakeroot", &["dpkg", "--root", &at, "--log", &log]);
     dpkg.args(["--force-depends,script-chrootless,bad-path,unsafe-io", action, package]);
     exits(0, dpkg).await
@@ -76,7 +77,8 @@ async fn the_package_installs_starts_upgrades_and_is_purged_without_touching_dat
     std::fs::create_dir_all(root.join("var/lib/dpkg"))?;
     let build = async |revision: &str| {
         let script = binary::workspace().join("packaging/debian/build.sh");
-        let (binary, output) = (text(binary::sojourn()?), text(scratch.path()));
+        let binary = text(binary::sojourn()?);
+        let output = text(scratch.path());
         let mut build = command(script, &[&binary, &output, revision]);
         build.env("DPKG_DEB_COMPRESSOR_TYPE", "none");
         exits(0, build).await
@@ -148,7 +150,8 @@ async fn the_image_has_everything_that_a_node_needs() -> Result<()> {
     }
     let root = tempfile::tempdir()?;
     let script = text(&binary::workspace().join("packaging/image/root.sh"));
-    let (binary, directory) = (text(binary::sojourn()?), text(root.path()));
+    let binary = text(binary::sojourn()?);
+    let directory = text(root.path());
     // Without `chown`, the files belong to the current user, who is mapped to user 10001 in the namespace.
     let mut assemble = command("fakeroot", &[&script, &binary, &directory]);
     assemble.env("FAKEROOTDONTTRYCHOWN", "1");

@@ -82,7 +82,8 @@ async fn until_stages(client: &Client, who: &str, expected: &[&str]) -> Result<(
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn moves_wait_through_restarts_and_continue_in_order_the_next_day() -> Result<()> {
     let mut server = Server::start(Setup::default().with_faults()).await?;
-    let (client, cli) = (server.client()?, server.commands());
+    let client = server.client()?;
+    let cli = server.commands();
     publish(&client, ORDER).await?;
     limit(&cli, "--moves-per-day", 5).await?;
     until_used(&cli, "moves_per_day", 0).await?;
@@ -138,7 +139,8 @@ async fn moves_wait_through_restarts_and_continue_in_order_the_next_day() -> Res
 #[ignore = "slow"]
 async fn usage_is_shared_by_nodes_and_a_higher_quota_releases_the_backlog() -> Result<()> {
     let mut cluster = Cluster::start(3, Setup::default().many_checkpoints()).await?;
-    let (client, cli) = (cluster.client()?, cluster.commands());
+    let client = cluster.client()?;
+    let cli = cluster.commands();
     publish(&client, ORDER).await?;
     limit(&cli, "--moves-per-day", 12).await?;
     let customers: Vec<String> = (0..12).map(|n| format!("c{n}")).collect();
@@ -187,7 +189,8 @@ async fn turned_away(client: &Client, signal: Signal) -> Result<String> {
 #[ignore = "slow"]
 async fn a_signal_that_cannot_be_queued_stays_with_its_sender() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
-    let (client, cli) = (server.client()?, server.commands());
+    let client = server.client()?;
+    let cli = server.commands();
     publish(&client, ORDER).await?;
     limit(&cli, "--moves-per-day", 1).await?;
     until_used(&cli, "moves_per_day", 0).await?;
@@ -234,7 +237,8 @@ stages:
 async fn actions_stay_pending_and_run_in_order_when_the_quota_is_raised() -> Result<()> {
     let hook = Hook::listen(b"").await?;
     let mut server = Server::start(Setup::default()).await?;
-    let (client, cli) = (server.client()?, server.commands());
+    let client = server.client()?;
+    let cli = server.commands();
     let endpoint = Endpoint { name: "crm".into(), url: hook.url().into(), ..Endpoint::default() };
     client.put_endpoint(endpoint, "test").await?;
     publish(&client, NOTIFY).await?;
@@ -272,7 +276,8 @@ async fn actions_stay_pending_and_run_in_order_when_the_quota_is_raised() -> Res
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn senders_over_the_signal_rate_are_told_to_retry() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
-    let (client, cli) = (server.client()?, server.commands());
+    let client = server.client()?;
+    let cli = server.commands();
     publish(&client, ORDER).await?;
     raise(&cli, "--signals-per-second", 2).await?;
     let sent = STEPS.map(|name| step(&client, name, "ada"));
@@ -309,7 +314,8 @@ async fn senders_over_the_signal_rate_are_told_to_retry() -> Result<()> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn journeys_beyond_the_quota_are_refused_but_new_versions_are_not() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
-    let (client, cli) = (server.client()?, server.commands());
+    let client = server.client()?;
+    let cli = server.commands();
     raise(&cli, "--journeys", 1).await?;
     publish(&client, ORDER).await?;
     publish(&client, &ORDER.replace("2h", "3h")).await?;

@@ -181,7 +181,8 @@ async fn crowd(client: &Client, stop: &AtomicBool) -> Result<usize> {
 async fn under_load_with_a_node_away_no_file_or_restore_keeps_the_customer() -> Result<()> {
     let setup = Setup { shards: 2, ..Setup::default() };
     let mut cluster = Cluster::start(3, setup.many_checkpoints()).await?;
-    let (client, cli) = (cluster.client()?, cluster.commands());
+    let client = cluster.client()?;
+    let cli = cluster.commands();
     let crm = Hook::listen(b"").await?;
     crm.answer_always(503);
     open_shop(&client, &cli, &crm).await?;
@@ -259,7 +260,8 @@ async fn under_load_with_a_node_away_no_file_or_restore_keeps_the_customer() -> 
     ensure!(!WORDS.iter().any(|word| cluster.stderr().contains(word)));
 
     let (mut new, _) = restored(&place, Setup::default()).await?;
-    let (client, cli) = (new.client()?, new.commands());
+    let client = new.client()?;
+    let cli = new.commands();
     client.cluster_begin_restored("test").await?;
     ada_is_gone(&client, &cli).await?;
     let [timed, _] = late;
@@ -273,7 +275,8 @@ async fn under_load_with_a_node_away_no_file_or_restore_keeps_the_customer() -> 
 async fn a_node_that_is_removed_unpurged_needs_an_operator() -> Result<()> {
     let setup = Setup { shards: 1, ..Setup::default() };
     let mut cluster = Cluster::start(3, setup).await?;
-    let (client, cli) = (cluster.client()?, cluster.commands());
+    let client = cluster.client()?;
+    let cli = cluster.commands();
     publish(&client, sojourn_chaos_tests::load::JOURNEY).await?;
     send(&client, signal("l.tick", "1", ADA)).await?;
     cluster.kill(2)?;

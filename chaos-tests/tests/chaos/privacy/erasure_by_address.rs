@@ -106,7 +106,8 @@ pub async fn open(setup: Setup) -> Result<(Shop, MockApi)> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_address_finds_its_own_records_and_spares_other_people() -> Result<()> {
     let (shop, _sms) = open(Setup::default().env("SOJOURN_LIMITS__DEDUP_SECONDS", "1")).await?;
-    let (client, cli) = (&shop.client, shop.server.commands());
+    let client = &shop.client;
+    let cli = shop.server.commands();
     for (id, line) in RECORDS.lines().enumerate() {
         let (identifiers, attributes) = line.split_at(line.find('{').unwrap_or(0));
         let synced = signal("crm.synced", &id.to_string(), identifiers.trim());
@@ -144,7 +145,8 @@ async fn an_address_finds_its_own_records_and_spares_other_people() -> Result<()
     }
 
     // A single erase call through the SDK searches for matching records just as the CLI does.
-    let (phone, command) = (who("phone=+31612345678"), Command::new("test", "request"));
+    let phone = who("phone=+31612345678");
+    let command = Command::new("test", "request");
     let patient = client.with_deadline(WHOLE);
     patient.erase_customer(&phone, &command, EraseOptions::default()).await?;
     let receipt = erase(&shop, "email=ann@example.org --now").await?;
@@ -184,7 +186,8 @@ async fn an_address_finds_its_own_records_and_spares_other_people() -> Result<()
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_opt_out_outlasts_the_erasure_for_every_address_but_not_for_colleagues() -> Result<()> {
     let (shop, sms) = open(Setup::default()).await?;
-    let (client, files) = (&shop.client, Files::new()?);
+    let client = &shop.client;
+    let files = Files::new()?;
     shop.run(&["contact", "put", &files.write("contact.yaml", "channels: [sms]")?]).await?;
     publish(client, OFFER).await?;
     link_identifiers(client).await?;

@@ -26,7 +26,8 @@ async fn results(cli: &Cli, file: &str, flags: &[&str]) -> Result<String> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn each_row_gets_a_result_and_a_second_run_erases_nothing() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
-    let (client, cli) = (server.client()?, server.commands());
+    let client = server.client()?;
+    let cli = server.commands();
     let meet = async |id: &str, key: &str, attributes: Value| {
         send(&client, signal("shop.signup", id, key).attributes(&attributes)?).await
     };

@@ -246,7 +246,8 @@ async fn no_response_file_log_or_restore_keeps_the_marker() -> Result<()> {
     let place = shop.server.scratch().join("backups").display().to_string();
     shop.run(&["backup", "now", "--to", &place]).await?;
 
-    let (cli, address) = (shop.server.commands(), format!("email={MARKER}@example.org"));
+    let cli = shop.server.commands();
+    let address = format!("email={MARKER}@example.org");
     let is_logged = || shop.server.stderr().contains("relay_failing");
     eventually("the relay's failure is logged", is_logged).await?;
     let id = erase(&cli, &address).await?;

@@ -50,7 +50,8 @@ async fn a_script_for_0_2_0_spares_the_household() -> Result<()> {
         send(&shop.client, signal("shop.ordered", keys, keys)).await?;
     }
     run(&shop, 0, "customer erase email=cli@example.org --reason asked --yes").await?;
-    let (key, command) = (who("email=sdk@example.org"), Command::new("test", "asked"));
+    let key = who("email=sdk@example.org");
+    let command = Command::new("test", "asked");
     let patient = shop.client.with_deadline(WHOLE);
     patient.erase_customer(&key, &command, EraseOptions::default()).await?;
     // No record has this address as its key, so the request could mean either member.
@@ -78,7 +79,8 @@ async fn a_script_for_0_2_0_spares_the_household() -> Result<()> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn people_who_share_an_address_are_listed_and_kept() -> Result<()> {
     let (shop, _sms) = open(Setup::default()).await?;
-    let (client, home) = (&shop.client, "email=home@example.org");
+    let client = &shop.client;
+    let home = "email=home@example.org";
     for key in ["", "member=1", "member=2", "order=1", "order=2", "trip=1", "trip=2"] {
         let both = format!("{key} {home}");
         send(client, signal("shop.ordered", both.trim(), both.trim())).await?;
@@ -117,7 +119,8 @@ async fn people_who_share_an_address_are_listed_and_kept() -> Result<()> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn hook_events_are_exported_erased_and_verified_alike() -> Result<()> {
     let (shop, _sms) = open(Setup::default()).await?;
-    let (cli, url) = (shop.server.commands(), hook(&shop).await?);
+    let cli = shop.server.commands();
+    let url = hook(&shop).await?;
     let details = json!({ "email": "ann@example.org", "phone": "+447700900123" });
     send(&shop.client, signal("shop.ordered", "1", "member=70412").attributes(&details)?).await?;
     let waiting = json!([
@@ -172,7 +175,8 @@ async fn hook_events_are_exported_erased_and_verified_alike() -> Result<()> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn level_9_erases_events_by_key_and_its_backups_take_later_erasures() -> Result<()> {
     let server = start_on_kept("0.3.0").await?;
-    let (cli, files) = (server.commands(), Files::new()?);
+    let cli = server.commands();
+    let files = Files::new()?;
     let arguments = format!("refunds --file {}", files.write("hook.yaml", HOOK)?);
     let events = json!([
         { "id": "a", "of": 1, "requested_by": 70412 },
@@ -200,7 +204,8 @@ async fn level_9_erases_events_by_key_and_its_backups_take_later_erasures() -> R
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn level_9_verifies_an_erasure_that_spared_a_household() -> Result<()> {
     let server = start_on_kept("0.3.0").await?;
-    let (cli, client) = (server.commands(), server.client()?);
+    let cli = server.commands();
+    let client = server.client()?;
     publish(
         &client,
         "journey: kept\nentry: [{ on: club.joined }]\nstages: [{ stage: s, end: done }]",

@@ -101,9 +101,11 @@ fn written_so_far(server: &Server) -> Result<[u64; 2]> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_purge_finds_a_customer_and_a_workspace_in_older_tables() -> Result<()> {
     let server = Server::start(Setup::default().with_faults()).await?;
-    let (client, cli) = (server.client()?, server.commands());
+    let client = server.client()?;
+    let cli = server.commands();
     cli.ends(0, &words("workspace create shop")).await?;
-    let (person, shopper) = ("Zq7Xw2Kv9Jp4", "Hy5Tb8Rn3Mf6");
+    let person = "Zq7Xw2Kv9Jp4";
+    let shopper = "Hy5Tb8Rn3Mf6";
     for (client, who) in [
         (client.clone(), "first"),
         (client.clone(), person),
@@ -138,7 +140,8 @@ async fn a_purge_finds_a_customer_and_a_workspace_in_older_tables() -> Result<()
 #[ignore = "slow"]
 async fn one_erasure_rewrites_a_bounded_part_of_the_history() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
-    let (client, cli) = (server.client()?, server.commands());
+    let client = server.client()?;
+    let cli = server.commands();
     publish(&client, ORDERS).await?;
     fill(&client, "shop.order", 0..scaled(8_400), 1_000, 60_000).await?;
     // The first purge also writes the history that was still waiting for a checkpoint or a compaction.
@@ -170,7 +173,9 @@ async fn disk_and_memory_level_off_under_a_retention_period() -> Result<()> {
     let server =
         Server::start(Setup::default().with_faults().env("SOJOURN_CHECKPOINT__EVERY_SECONDS", "1"))
             .await?;
-    let (client, customers, batch) = (server.client()?, scaled(100), scaled(500));
+    let client = server.client()?;
+    let customers = scaled(100);
+    let batch = scaled(500);
     publish(&client, ORDERS).await?;
     publish(&client, MEMBERS).await?;
     fill(&client, "web.signup", 0..customers, customers, 0).await?;

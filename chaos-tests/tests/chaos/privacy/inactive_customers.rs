@@ -123,7 +123,8 @@ async fn meet_customers(client: &Client, cli: &Cli) -> Result<()> {
 async fn a_retention_period_erases_only_inactive_customers() -> Result<()> {
     let setup = Setup::default().with_faults();
     let server = Server::start(setup.env("SOJOURN_LIMITS__DEDUP_SECONDS", "3600")).await?;
-    let (client, cli) = (server.client()?, server.commands());
+    let client = server.client()?;
+    let cli = server.commands();
     meet_customers(&client, &cli).await?;
 
     // A day and a half later, idle customers leave memory, which must not count as activity.

@@ -28,8 +28,10 @@ async fn hashes(server: &Server) -> Result<Vec<String>> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_export_has_everything_of_all_identifiers_and_nothing_of_others() -> Result<()> {
-    let (server, crm) = (Server::start(Setup::default()).await?, Hook::listen(b"").await?);
-    let (client, cli) = (server.client()?, server.commands());
+    let server = Server::start(Setup::default()).await?;
+    let crm = Hook::listen(b"").await?;
+    let client = server.client()?;
+    let cli = server.commands();
     open_shop(&client, &cli, &crm).await?;
     meet_ada(&client, &cli).await?;
     // These signals fill several pages of the export. Parsing would change `1.2500e0`, so it shows whether the data is exported
@@ -55,8 +57,10 @@ async fn an_export_has_everything_of_all_identifiers_and_nothing_of_others() -> 
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_customer_who_returns_starts_from_nothing_even_after_a_rebuild() -> Result<()> {
-    let (mut server, crm) = (Server::start(Setup::default()).await?, Hook::listen(b"").await?);
-    let (client, cli) = (server.client()?, server.commands());
+    let mut server = Server::start(Setup::default()).await?;
+    let crm = Hook::listen(b"").await?;
+    let client = server.client()?;
+    let cli = server.commands();
     open_shop(&client, &cli, &crm).await?;
     let late = meet_ada(&client, &cli).await?;
     let before = execution(&client, &who(ADA), "shop").await?;
@@ -114,13 +118,16 @@ async fn a_customer_who_returns_starts_from_nothing_even_after_a_rebuild() -> Re
 async fn an_evicted_customer_is_erased_and_an_unreachable_backup_learns_of_it_later() -> Result<()>
 {
     let setup = Setup::default().env("SOJOURN_LIMITS__DEDUP_SECONDS", "1");
-    let (mut server, crm) = (Server::start(setup).await?, Hook::listen(b"").await?);
-    let (client, cli) = (server.client()?, server.commands());
+    let mut server = Server::start(setup).await?;
+    let crm = Hook::listen(b"").await?;
+    let client = server.client()?;
+    let cli = server.commands();
     open_shop(&client, &cli, &crm).await?;
     send(&client, signal("shop.opened", "1", &format!("{ADA} {ADA_EMAIL}"))).await?;
     send(&client, signal("shop.closed", "2", ADA)).await?;
     server.evicts_all_but(0).await?;
-    let (place, unmounted) = (server.scratch().join("backups"), server.scratch().join("unmounted"));
+    let place = server.scratch().join("backups");
+    let unmounted = server.scratch().join("unmounted");
     let name = place.display().to_string();
     let older = cli.json(&["backup", "now", "--to", &name]).await?;
     // Wait for the consent log, because a write in progress would recreate the directory after the rename.
@@ -138,7 +145,8 @@ async fn an_evicted_customer_is_erased_and_an_unreachable_backup_learns_of_it_la
     disk_is_clean(&server, &[])?;
 
     let copy = server.scratch().join("copy");
-    let (at, data) = (older["id"].as_str().unwrap_or_default(), copy.display().to_string());
+    let at = older["id"].as_str().unwrap_or_default();
+    let data = copy.display().to_string();
     cli.ends(0, &["restore", &name, "--at", at, "--data", &data]).await?;
     ensure!(search(&copy, &WORDS, &[])?.places.is_empty());
     let (mut newest, _) = restored(&name, Setup::default()).await?;
@@ -199,7 +207,8 @@ async fn a_hook_forgets_its_deliveries() -> Result<()> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_deleted_workspace_leaves_no_customer_in_files_or_restores() -> Result<()> {
     let mut server = Server::start(Setup::default()).await?;
-    let (client, cli) = (server.client()?, server.commands());
+    let client = server.client()?;
+    let cli = server.commands();
     cli.ends(0, &["workspace", "create", "acme"]).await?;
     let acme = client.with_workspace("acme");
     link_identifiers(&acme).await?;

@@ -38,7 +38,8 @@ async fn ended_executions_expire_everywhere_but_their_customer_is_remembered() -
         setup.env("SOJOURN_LIMITS__DEDUP_SECONDS", "1").env("SOJOURN_RETENTION__ENDED", "3s"),
     )
     .await?;
-    let (client, ann) = (cluster.client()?, customer("ann"));
+    let client = cluster.client()?;
+    let ann = customer("ann");
     let place = cluster.node(0).scratch().join("backups").display().to_string();
     publish(&client, VISITS).await?;
     send(

@@ -63,7 +63,8 @@ impl Shop {
     }
 
     async fn reaches(&self, subject: &str, stage: &str) -> Result<()> {
-        let (client, who) = (self.0.client()?, Identifier::new("subject", subject));
+        let client = self.0.client()?;
+        let who = Identifier::new("subject", subject);
         until_execution(&client, &who, "read", stage, |e| e.stage == stage).await?;
         Ok(())
     }

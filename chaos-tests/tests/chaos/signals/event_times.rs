@@ -69,7 +69,8 @@ async fn seconds_and_milliseconds_are_recognised_on_every_route() -> Result<()> 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_time_in_milliseconds_is_newer_than_earlier_facts_and_erasures() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
-    let (client, ann) = (server.client()?, customer("ann"));
+    let client = server.client()?;
+    let ann = customer("ann");
     publish(&client, ORDER).await?;
     let in_a_moment = async || {
         tokio::time::sleep(Duration::from_millis(20)).await;
@@ -82,7 +83,8 @@ async fn a_time_in_milliseconds_is_newer_than_earlier_facts_and_erasures() -> Re
     send(&client, paid).await?;
     ensure!(execution(&client, &ann, "order").await?.stage == "paid");
 
-    let (erase, options) = (Command::new("ann", "request"), EraseOptions::default());
+    let erase = Command::new("ann", "request");
+    let options = EraseOptions::default();
     client.erase_customer(&ann, &erase, options).await?;
     send(&client, placed("ann", in_a_moment().await)).await?;
     ensure!(execution(&client, &ann, "order").await?.stage == "open");

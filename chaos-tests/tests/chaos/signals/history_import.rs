@@ -237,7 +237,8 @@ async fn an_import_equals_the_simulation_although_an_owner_and_the_importer_are_
     let mut cluster = Cluster::start(3, with_relay(&relay)).await?;
     let client = cluster.client()?;
     publish(&client, TRIAL).await?;
-    let (folder, old) = (tempfile::tempdir()?, now() - 900 * DAY);
+    let folder = tempfile::tempdir()?;
+    let old = now() - 900 * DAY;
     let mut rows = Vec::new();
     for n in 0..600 {
         rows.push((old + n * DAY, "web.signup", format!("c{n}")));
@@ -261,12 +262,14 @@ async fn an_import_equals_the_simulation_although_an_owner_and_the_importer_are_
 
     let journey = folder.path().join("trial.yaml");
     std::fs::write(&journey, TRIAL)?;
-    let (journey, until) = (journey.display().to_string(), Timestamp::now().to_string());
+    let journey = journey.display().to_string();
+    let until = Timestamp::now().to_string();
     let simulate = ["simulate", &journey, "--input", &file, "--until", &until];
     let simulate: Vec<&str> = simulate.into_iter().chain(MAPPING.split(' ')).collect();
     let expected = cluster.commands().json(&simulate).await?;
     let found = cluster.commands().json(&["journey", "report", "trial"]).await?;
-    let (expected, found) = (stages(&expected["reports"][0])?, stages(&found)?);
+    let expected = stages(&expected["reports"][0])?;
+    let found = stages(&found)?;
     ensure!(found == expected, "imported {found:?}, simulated {expected:?}");
 
     send(&client, signal("web.signup", &customer("new"), "new")).await?;
@@ -302,7 +305,8 @@ async fn on_terminal(cli: &Cli, args: &[&str], answer: &str) -> Result<(Option<i
 async fn old_rows_that_would_act_get_a_prompt_or_a_warning() -> Result<()> {
     const WARNING: &str = "can trigger actions now in journey trial (email, task); use --history";
     let (server, relay, _client) = start().await?;
-    let (cli, old) = (server.commands(), now() - 900 * DAY);
+    let cli = server.commands();
+    let old = now() - 900 * DAY;
     let file = |who: &str, time, kind: &str| {
         write(server.scratch(), &format!("{who}.csv"), &[(time, kind, who)])
     };

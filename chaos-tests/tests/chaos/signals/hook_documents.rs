@@ -23,7 +23,8 @@ async fn put_document(server: &Server, name: &str, text: &str, flags: &str) -> R
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_batch_keeps_its_good_events_and_lists_the_others() -> Result<()> {
     let mut server = Server::start(Setup::default()).await?;
-    let (client, commands) = (server.client()?, server.commands());
+    let client = server.client()?;
+    let commands = server.commands();
     use_types(&client, &["mail.open", "mail.click"]).await?;
     let url = put_hook(
         &commands,
@@ -79,7 +80,8 @@ async fn a_batch_keeps_its_good_events_and_lists_the_others() -> Result<()> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn forms_multipart_and_gzip_are_decoded_within_limits() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
-    let (client, commands) = (server.client()?, server.commands());
+    let client = server.client()?;
+    let commands = server.commands();
     let url = put_hook(
         &commands,
         "list --type list. --type-at /type --customer email=/data/email --time-at /at --time-zone Europe/Amsterdam \
@@ -164,7 +166,8 @@ answer: { status: 202, type: text/xml, body: <ok/> }
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_document_verifies_filters_maps_and_answers() -> Result<()> {
     let server = Server::start(Setup::default().env("DESK", "old-secret\nnew-secret")).await?;
-    let (client, commands) = (server.client()?, server.commands());
+    let client = server.client()?;
+    let commands = server.commands();
     let journey = "
 journey: ticket
 entry: [{ on: desk.open }]
@@ -286,7 +289,8 @@ async fn a_cloud_event_sets_attributes() -> Result<()> {
         });
         post(&url, &structured, &event).await?.with_status(status)?;
     }
-    let (client, who) = (server.client()?, Identifier::new("id", "1"));
+    let client = server.client()?;
+    let who = Identifier::new("id", "1");
     let attributes = client.customer(&who, Read::default()).await?.attributes;
     ensure!(attributes.keys().eq(["plan", "seats"]), "{attributes:?}");
     Ok(())
@@ -317,7 +321,8 @@ async fn a_guarded_cluster_accepts_hooks_and_write_keys_but_limits_their_secrets
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_erasure_removes_payloads_from_the_deliveries() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
-    let (client, commands) = (server.client()?, server.commands());
+    let client = server.client()?;
+    let commands = server.commands();
     use_types(&client, &["shop.seen"]).await?;
     let words = "shop --each /events --type shop.seen --customer id=/id";
     let url = put_hook(&commands, words).await?;

@@ -61,7 +61,8 @@ async fn each_preset_accepts_its_vendors_signature_and_no_other() -> Result<()> 
         return Ok(());
     };
     let server = Server::start(Setup::default().env("VENDOR", SECRET)).await?;
-    let (client, commands) = (server.client()?, server.commands());
+    let client = server.client()?;
+    let commands = server.commands();
     let expected = PRESETS.into_iter().flat_map(|(_, signals)| signals);
     let mut types: Vec<&str> = expected.filter_map(|one| one.split(' ').next()).collect();
     types.push("zoho_crm.contacts.update");

@@ -77,7 +77,8 @@ async fn keeps(cli: &Cli, hook: &str, waiting: u64, dropped: u64) -> Result<Valu
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_event_about_a_record_reaches_its_customer_once_through_any_node() -> Result<()> {
     let mut cluster = Cluster::start(3, Setup::default()).await?;
-    let (client, cli) = (cluster.client()?, cluster.commands());
+    let client = cluster.client()?;
+    let cli = cluster.commands();
     publish(&client, JOURNEY).await?;
     let shop = put_document(cluster.node(0), "shop", SHOP, "").await?;
     let other = put_document(cluster.node(0), "other", SHOP, "").await?;
@@ -139,7 +140,8 @@ async fn an_event_about_a_record_reaches_its_customer_once_through_any_node() ->
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn records_follow_a_merge_and_vanish_with_an_erasure_even_from_a_backup() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
-    let (client, cli) = (server.client()?, server.commands());
+    let client = server.client()?;
+    let cli = server.commands();
     publish(&client, JOURNEY).await?;
     cli.ends(0, &["identity", "put", "crm", "email"]).await?;
     let shop = put_document(&server, "shop", SHOP, "").await?;
@@ -177,7 +179,9 @@ async fn records_follow_a_merge_and_vanish_with_an_erasure_even_from_a_backup() 
     let (restored, _) = restore(&place, &id, Setup::default()).await?;
 
     for server in [&server, &restored.server] {
-        let (client, cli, url) = (server.client()?, server.commands(), at(server, &shop)?);
+        let client = server.client()?;
+        let cli = server.commands();
+        let url = at(server, &shop)?;
         let kept = keeps(&cli, "shop", 1, 0).await?;
         ensure!(!kept.to_string().contains("ann@"), "{kept}");
         let later = json!([refund(8, 1), refund(9, 2)]);
@@ -199,7 +203,8 @@ async fn records_follow_a_merge_and_vanish_with_an_erasure_even_from_a_backup() 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn dropped_events_are_replayed_once_with_their_original_time() -> Result<()> {
     let mut server = Server::start(Setup::default().env("TOKEN", "open-sesame")).await?;
-    let (client, cli) = (server.client()?, server.commands());
+    let client = server.client()?;
+    let cli = server.commands();
     publish(&client, JOURNEY).await?;
     let document = |each: &str, email: &str, kind: &str| {
         format!(

@@ -64,7 +64,8 @@ async fn sns_trusts_only_its_topic_and_service(bench: &Bench) -> Result<()> {
     let Some(signer) = python("vendors.py") else {
         return Ok(());
     };
-    let (host, elsewhere) = (KeyHost::bind().await?, MockApi::start(|_| (200, Value::Null)).await?);
+    let host = KeyHost::bind().await?;
+    let elsewhere = MockApi::start(|_| (200, Value::Null)).await?;
     let refused = "integration add amazon_ses --set topic=arn:aws:sns:s3-us-west-2:1:mail";
     says(&bench.run(1, refused).await?, "expected a topic's ARN")?;
     let add = format!("integration add amazon_ses --set topic={TOPIC} --url");
@@ -156,7 +157,8 @@ async fn hooks_refuse_token_extensions_and_warn_without_an_audience() -> Result<
     };
     let plain = json!({ "alg": "HS256" });
     let extended = json!({ "alg": "HS256", "crit": ["a"], "a": 1 });
-    let (cli, body) = (bench.server.commands(), json!({ "id": "ann" }));
+    let cli = bench.server.commands();
+    let body = json!({ "id": "ann" });
     for (claims, accepts_any) in [("iss: shop", true), ("aud: app", false)] {
         let document = format!(
             "verify: {{ by: jwt, given: headers.token, claims: {{ {claims} }} }}\n{MAPPING}"

@@ -302,7 +302,8 @@ async fn one_person_written_in_several_ways_is_one_customer() -> Result<()> {
     .into_iter()
     .enumerate()
     {
-        let (one, two) = (customer(written), customer(also));
+        let one = customer(written);
+        let two = customer(also);
         let first = send(&client, signal("h.start", &one, &format!("a{n}"))).await?;
         ensure!(first.word() == "started", "{written:?}: {first:?}");
         let second = send(&client, signal("h.up", &two, &format!("b{n}"))).await?;

@@ -173,7 +173,8 @@ async fn check_descriptions_and_required_fields(api: &Api, document: &Value) -> 
     let bearer = format!("Bearer {}", api.token);
     let mut problems = Vec::new();
     for (path, item) in document["paths"].as_object().context("no paths")? {
-        let (post, operation) = (&item["post"], path.trim_start_matches("/api/v1/"));
+        let post = &item["post"];
+        let operation = path.trim_start_matches("/api/v1/");
         if post["description"] == "" {
             problems.push(format!("{operation}: add a comment to its RPC"));
         }

@@ -126,7 +126,8 @@ async fn a_simulation_matches_the_oracle_in_either_order() -> Result<()> {
 #[ignore = "slow"]
 async fn the_same_file_again_is_all_duplicates_and_changes_nothing() -> Result<()> {
     let part = Part::synthetic(600)?;
-    let (file, expected) = (&part.file, &part.expected);
+    let file = &part.file;
+    let expected = &part.expected;
     let mut server = published(Setup::default()).await?;
     let summary = json(&output(import(&server, file, "30s")?).await?)?;
     check_fates(&summary, "fates", expected)?;
@@ -150,7 +151,9 @@ fn somewhere(chance: &mut impl RngExt, rows: &[Row]) -> u64 {
 async fn an_import_is_exact_despite_two_server_crashes() -> Result<()> {
     let mut chance = chance("killed twice under an import")?;
     let part = Part::synthetic(600)?;
-    let (rows, file, expected) = (&part.rows, &part.file, &part.expected);
+    let rows = &part.rows;
+    let file = &part.file;
+    let expected = &part.expected;
     let mut server = published(Setup::default().many_checkpoints()).await?;
     let mut importing = Importing::start(import(&server, file, "60s")?)?;
     for _ in 0..2 {
@@ -169,7 +172,9 @@ async fn an_import_is_exact_despite_two_server_crashes() -> Result<()> {
 async fn an_import_is_exact_after_being_resumed_twice() -> Result<()> {
     let mut chance = chance("killed twice and resumed")?;
     let part = Part::synthetic(600)?;
-    let (rows, file, expected) = (&part.rows, &part.file, &part.expected);
+    let rows = &part.rows;
+    let file = &part.file;
+    let expected = &part.expected;
     let mut server = published(Setup::default()).await?;
     // Kill both the server and the import, as a power cut would. The import's saved position is then slightly out of date.
     let mut importing = Importing::start(import(&server, file, "30s")?)?;

@@ -83,7 +83,8 @@ async fn large_json_is_refused_before_it_is_parsed() -> Result<()> {
         let made = server.commands().json(&command.split(' ').collect::<Vec<_>>()).await?;
         anyhow::Ok(made["address"].as_str().context("an address")?.to_owned())
     };
-    let (whole, part) = (hook("whole").await?, hook("part --data-at /order").await?);
+    let whole = hook("whole").await?;
+    let part = hook("part --data-at /order").await?;
     let events = format!("http://{}/events", server.http_address());
     let before = peak_memory(&server)?;
 
@@ -93,7 +94,8 @@ async fn large_json_is_refused_before_it_is_parsed() -> Result<()> {
     );
     let delivery = format!(r#"{{"who":"ann","order":{{"total":5}},"rest":{list}}}"#);
     let too_long = " ".repeat((4 << 20) + 1);
-    let (single, batch) = ("application/cloudevents+json", "application/cloudevents-batch+json");
+    let single = "application/cloudevents+json";
+    let batch = "application/cloudevents-batch+json";
     for (url, media, body, status, expected) in [
         (&events, batch, &list, 413, "at most 1000 events"),
         (&events, single, &event, 422, "at most 262144 bytes"),

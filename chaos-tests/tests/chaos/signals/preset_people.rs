@@ -290,7 +290,8 @@ async fn adding_or_changing_person_needs_the_permission_to_merge() -> Result<()>
     says(&refusal.context("it was saved")?.to_string(), "executions.override")?;
     guarded.admin()?.put_hook(hook.clone(), "test").await?;
     developer.put_hook(hook.clone(), "test").await?;
-    let (mut hook, mut document) = (hook, document);
+    let mut hook = hook;
+    let mut document = document;
     document["person"]["duplicates"] = json!("item.others");
     hook.document = document.to_string();
     let refusal = developer.put_hook(hook, "test").await.err();

@@ -55,7 +55,8 @@ impl KeyHost {
         let input = json!({ "secret": SECRET, "requests": requests, "sns": sns });
         let output = run_script(signer, input).await?;
         let fetched: Arc<Mutex<Vec<String>>> = Arc::default();
-        let (log, key_set) = (fetched.clone(), output["jwks"].to_string());
+        let log = fetched.clone();
+        let key_set = output["jwks"].to_string();
         let certificate = text(&output["sns_certificate"]).to_owned();
         let router = axum::Router::new().fallback(move |uri: axum::http::Uri| {
             log.lock().push(uri.to_string());
@@ -201,7 +202,8 @@ async fn every_event_reaches_its_customer_in_either_order() -> Result<()> {
             }
             for (n, one) in steps {
                 let name = format!("{preset}#{order}{n}");
-                let (url, body) = (text(&requests[&name]["url"]), signed.body(&name));
+                let url = text(&requests[&name]["url"]);
+                let body = signed.body(&name);
                 let headers = [&one["headers"], &signed.output["headers"][&name]];
                 let headers = headers.into_iter().filter_map(Value::as_object).flatten();
                 let headers: Vec<_> = headers.map(|(k, v)| (k.as_str(), text(v))).collect();
@@ -260,10 +262,12 @@ async fn a_won_deal_emails_its_contact_in_any_order() -> Result<()> {
 
     let millis = now() / 1_000;
     let to_hubspot = async |event: &Value| {
-        let (url, body) = (text(&hubspot["hook_url"]), json!([event]));
+        let url = text(&hubspot["hook_url"]);
+        let body = json!([event]);
         let key = hmac::Key::new(hmac::HMAC_SHA256, SECRET.as_bytes());
         let signature = hmac::sign(&key, format!("POST{url}{body}{millis}").as_bytes());
-        let (signature, time) = (BASE64_STANDARD.encode(signature), millis.to_string());
+        let signature = BASE64_STANDARD.encode(signature);
+        let time = millis.to_string();
         let headers = [
             ("x-hubspot-signature-v3", signature.as_str()),
             ("x-hubspot-request-timestamp", time.as_str()),
@@ -273,7 +277,8 @@ async fn a_won_deal_emails_its_contact_in_any_order() -> Result<()> {
     let orders = [[0, 1, 2], [0, 2, 1], [1, 0, 2], [1, 2, 0], [2, 0, 1], [2, 1, 0]];
     let mut addresses = Vec::new();
     for (n, order) in orders.into_iter().enumerate() {
-        let (contact, deal) = (100 + n, 200 + n);
+        let contact = 100 + n;
+        let deal = 200 + n;
         let [first, second] = ["hubspot", "zoho"].map(|crm| format!("{crm}{n}@example.org"));
         let from_hubspot = [
             json!({ "subscriptionType": "contact.propertyChange", "objectId": contact, "propertyName": "email",

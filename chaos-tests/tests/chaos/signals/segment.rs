@@ -21,7 +21,8 @@ const IDENTITY: [&str; 7] =
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn calls_become_signals_and_link_a_visitor_to_a_user() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
-    let (client, commands) = (server.client()?, server.commands());
+    let client = server.client()?;
+    let commands = server.commands();
     commands.ends(0, &IDENTITY).await?;
     let journey = "
 journey: cart
@@ -86,7 +87,8 @@ stages:
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_browser_key_cannot_change_consent_or_pose_as_another_application() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
-    let (client, commands) = (server.client()?, server.commands());
+    let client = server.client()?;
+    let commands = server.commands();
     commands.ends(0, &IDENTITY).await?;
     let site = "https://shop.example";
     commands.ends(0, &["workspace", "update", "default", "--allow-origin", site]).await?;
@@ -160,7 +162,8 @@ async fn rudderstacks_libraries_work_unchanged() -> Result<()> {
         return Ok(());
     };
     let server = Server::start(Setup::default()).await?;
-    let (client, commands) = (server.client()?, server.commands());
+    let client = server.client()?;
+    let commands = server.commands();
     commands.ends(0, &IDENTITY).await?;
     let host = format!("http://{}", server.http_address());
     let key = put_hook(&commands, "app --segment server").await?;
@@ -224,7 +227,8 @@ async fn segments_libraries_deliver_every_event_once_across_a_kill() -> Result<(
         return Ok(());
     };
     let mut cluster = Cluster::start(3, Setup::default()).await?;
-    let (client, commands) = (cluster.client()?, cluster.commands());
+    let client = cluster.client()?;
+    let commands = cluster.commands();
     let kinds = ["app.Sent_By_Python", "app.Sent_By_Node"];
     use_types(&client, &kinds).await?;
     let key = put_hook(&commands, "app --segment server").await?;

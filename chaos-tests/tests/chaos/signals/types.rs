@@ -33,7 +33,8 @@ async fn warnings(client: &Client, text: &str) -> Result<String> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn types_and_fields_are_listed_checked_by_lint_and_kept_through_restarts() -> Result<()> {
     let mut server = Server::start(Setup::default()).await?;
-    let (client, cli) = (server.client()?, server.commands());
+    let client = server.client()?;
+    let cli = server.commands();
     ensure!(warnings(&client, CART).await? == "[]");
     publish(&client, CART).await?;
     let data = json!({ "cart": { "total": 42.5 }, "Due date": "Friday" });

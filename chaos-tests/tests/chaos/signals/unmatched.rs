@@ -17,7 +17,8 @@ stages:
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_skipped_signal_is_recorded_for_every_execution() -> Result<()> {
     let mut server = Server::start(Setup::default()).await?;
-    let (client, ann) = (server.client()?, customer("ann"));
+    let client = server.client()?;
+    let ann = customer("ann");
     for name in ["offer", "plan", "trial"] {
         publish(&client, &JOURNEY.replace("NAME", name)).await?;
     }

@@ -293,7 +293,8 @@ async fn changed_hooks_and_endpoints_wait_for_a_decision_under_a_hold() -> Resul
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn revoked_access_stays_revoked() -> Result<()> {
     let mut lost = Guarded::start_with(1, setup()).await?;
-    let (place, root) = (location(lost.server()), lost.root.as_str());
+    let place = location(lost.server());
+    let root = lost.root.as_str();
     let leaked = lost.token("default", "sender").await?;
     for line in [
         "user invite stays@example.org --profile standard --link",
@@ -308,7 +309,8 @@ async fn revoked_access_stays_revoked() -> Result<()> {
     lost.cluster.stop(0).await?;
 
     let (new, summary) = restored(&place, setup()).await?;
-    let (cli, root) = (new.commands(), lost.root.as_str());
+    let cli = new.commands();
+    let root = lost.root.as_str();
     says(&summary["lost"].to_string(), "new tokens, which you must replace: 1")?;
     for token in [&leaked, &later] {
         says(&ends(&cli, token, 1, &["whoami"]).await?, "revoked")?;
@@ -321,7 +323,8 @@ async fn revoked_access_stays_revoked() -> Result<()> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_lost_clusters_backups_are_reported_until_they_are_deleted() -> Result<()> {
     let mut lost = Shop::open(setup()).await?;
-    let (place, id) = (location(&lost.server), lost.client.cluster_status().await?.cluster);
+    let place = location(&lost.server);
+    let id = lost.client.cluster_status().await?.cluster;
     publish(&lost.client, CART).await?;
     lost.start("cart.filled", "ann").await?;
     run(&lost.server, 0, &format!("backup now --to {place} --keep-days 1")).await?;

@@ -37,7 +37,8 @@ fn manifest(place: &str, id: &str) -> Result<(PathBuf, Value)> {
 }
 
 async fn ticks(server: &Server, name: &str, count: usize) -> Result<Vec<sojourn_client::Receipt>> {
-    let (client, mut receipts) = (server.client()?, Vec::new());
+    let client = server.client()?;
+    let mut receipts = Vec::new();
     for number in 0..count {
         receipts.push(send(&client, signal("l.tick", &customer(&number.to_string()), name)).await?);
     }
@@ -48,7 +49,8 @@ async fn ticks(server: &Server, name: &str, count: usize) -> Result<Vec<sojourn_
 #[ignore = "slow"]
 async fn a_backup_under_load_and_a_surviving_folder_become_new_clusters() -> Result<()> {
     let mut cluster = Cluster::start(3, Setup::default().many_checkpoints()).await?;
-    let (client, place) = (cluster.client()?, place(cluster.node(0)));
+    let client = cluster.client()?;
+    let place = place(cluster.node(0));
     publish(&client, JOURNEY).await?;
     let loading = load(client.clone(), "kept");
     more(&loading, 40).await?;
@@ -116,7 +118,9 @@ stages:
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_restored_cluster_is_suspended_and_then_resends_signals_between_shards() -> Result<()> {
     let old = Server::start(Setup { shards: 2, faults: true, ..Setup::default() }).await?;
-    let (client, place, ann) = (old.client()?, place(&old), customer("ann"));
+    let client = old.client()?;
+    let place = place(&old);
+    let ann = customer("ann");
     publish(&client, JOURNEY).await?;
     publish(&client, INVITE).await?;
     for text in ["Subject: A", "Subject: {% if true %}B{% endif %}"] {
@@ -143,7 +147,8 @@ async fn a_restored_cluster_is_suspended_and_then_resends_signals_between_shards
     send(&client, signal("web.seen", &ann, "2")).await?;
     let mut late = backup(&old.commands(), &place).await?;
     // Edit the manifest as if the friend's shard had been backed up just before the `signal` action reached it.
-    let (shard, (file, mut mixed)) = (shard_of(&friend).await?, manifest(&place, id(&late))?);
+    let shard = shard_of(&friend).await?;
+    let (file, mut mixed) = manifest(&place, id(&late))?;
     mixed["shards"][shard] = manifest(&place, id(&early))?.1["shards"][shard].take();
     late["shards"][shard] = early["shards"][shard].clone();
     std::fs::write(file, mixed.to_string())?;
@@ -173,7 +178,8 @@ async fn a_restored_cluster_is_suspended_and_then_resends_signals_between_shards
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_damaged_backup_is_reported_and_not_restored() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
-    let (cli, place) = (server.commands(), place(&server));
+    let cli = server.commands();
+    let place = place(&server);
     publish(&server.client()?, JOURNEY).await?;
     let first = backup(&cli, &place).await?;
     ticks(&server, "a", 12).await?;
@@ -206,7 +212,8 @@ async fn a_damaged_backup_is_reported_and_not_restored() -> Result<()> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn pruning_keeps_needed_files_and_a_rewound_cluster_gets_a_full_backup() -> Result<()> {
     let mut server = Server::start(Setup { shards: 1, ..Setup::default() }).await?;
-    let (cli, place) = (server.commands(), place(&server));
+    let cli = server.commands();
+    let place = place(&server);
     publish(&server.client()?, JOURNEY).await?;
     server.kill()?;
     let copy = server.copy()?;
@@ -215,7 +222,8 @@ async fn pruning_keeps_needed_files_and_a_rewound_cluster_gets_a_full_backup() -
     let first = backup(&cli, &place).await?;
     // Make the first backup look years old.
     const OLD: &str = "20200101T000000Z";
-    let ((file, text), old) = (manifest(&place, id(&first))?, Path::new(&place).join(OLD));
+    let (file, text) = manifest(&place, id(&first))?;
+    let old = Path::new(&place).join(OLD);
     std::fs::write(file, text.to_string().replace(id(&first), OLD))?;
     std::fs::rename(Path::new(&place).join(id(&first)), &old)?;
     std::fs::write(old.join("notes.txt"), "not ours")?;
@@ -243,8 +251,8 @@ async fn backups_work_in_a_bucket() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
     publish(&server.client()?, JOURNEY).await?;
     ticks(&server, "a", 12).await?;
-    let (buckets, address) =
-        (server.scratch().join("buckets"), sojourn_chaos_tests::process::Addresses::fixed()?.http);
+    let buckets = server.scratch().join("buckets");
+    let address = sojourn_chaos_tests::process::Addresses::fixed()?.http;
     std::fs::create_dir_all(buckets.join("ours"))?;
     let _store = tokio::process::Command::new(rclone)
         .args(["serve", "s3", "-q", "--auth-key", "ann,right", "--addr", &address.to_string()])

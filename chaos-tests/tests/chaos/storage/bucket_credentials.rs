@@ -59,7 +59,8 @@ async fn only_the_configured_source_of_credentials_is_used() -> Result<()> {
         skipped("SOJOURN_PYTHON names no interpreter");
         return Ok(());
     };
-    let (objects, used) = (Objects::default(), Used::default());
+    let objects = Objects::default();
+    let used = Used::default();
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await?;
     let mock = format!("http://{}", listener.local_addr()?);
     let routes = axum::Router::new().fallback(serve).with_state(objects.clone());

@@ -31,7 +31,8 @@ fn files(place: &str) -> Result<Vec<(String, bool)>> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_encrypted_backup_is_restored_only_with_its_key() -> Result<()> {
     let mut server = Server::start(Setup::default()).await?;
-    let (client, cli) = (server.client()?, server.commands());
+    let client = server.client()?;
+    let cli = server.commands();
     let [place, key, other, both, data] = ["backups", "key", "other", "both", "restored"]
         .map(|name| server.scratch().join(name).display().to_string());
     for name in ["ann", "bo", "cy", "di"] {
@@ -104,13 +105,15 @@ async fn an_encrypted_backup_is_restored_only_with_its_key() -> Result<()> {
 /// unsubscribed Cy, so the location has every kind of encrypted file. One of them spans two of age's chunks.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_backup_that_an_earlier_release_encrypted_is_restored_with_its_key_file() -> Result<()> {
-    let (server, files) = (Server::new(Setup::default())?, tempfile::tempdir()?);
+    let server = Server::new(Setup::default())?;
+    let files = tempfile::tempdir()?;
     let fixture =
         Path::new(env!("CARGO_MANIFEST_DIR")).join("fixtures/0.3.0/encrypted-backup.tar.gz");
     tar::Archive::new(GzDecoder::new(std::fs::File::open(fixture)?)).unpack(&files)?;
     let [place, key] =
         ["backups", "backup.key"].map(|name| files.path().join(name).display().to_string());
-    let (cli, data) = (server.commands(), server.data().display().to_string());
+    let cli = server.commands();
+    let data = server.data().display().to_string();
     let restore = ["restore", &place, "--data", &data, "--key-file", &key];
     says(&cli.ends(2, &restore[..4]).await?, "no key was given")?;
     let summary = cli.json(&restore).await?;

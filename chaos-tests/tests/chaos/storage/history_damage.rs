@@ -13,7 +13,8 @@ use std::path::PathBuf;
 /// Starts a cluster, and erases a customer so that the purge flushes history to table files.
 async fn with_tables(nodes: usize) -> Result<Cluster> {
     let cluster = Cluster::start(nodes, Setup::default()).await?;
-    let (client, cli) = (cluster.client()?, cluster.commands());
+    let client = cluster.client()?;
+    let cli = cluster.commands();
     publish(&client, JOURNEY).await?;
     for name in ["ann", "bob", "cy", "dee", "eve"] {
         send(&client, signal("l.tick", &customer(name), "first")).await?;
@@ -42,7 +43,8 @@ async fn damage(cluster: &mut Cluster, place: usize) -> Result<PathBuf> {
 async fn a_node_with_damaged_history_hands_over_its_shards_until_it_is_replaced() -> Result<()> {
     let mut cluster = with_tables(3).await?;
     let place = cluster.busiest().await?;
-    let (other, old) = ((place + 1) % 3, cluster.id(place));
+    let other = (place + 1) % 3;
+    let old = cluster.id(place);
     let label = cluster.names(other).await?.node(old);
     let tables = damage(&mut cluster, place).await?;
     cluster.again(place).await?;

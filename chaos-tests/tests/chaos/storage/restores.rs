@@ -18,7 +18,8 @@ async fn backup(server: &Server, place: &str) -> Result<Value> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_rehearsal_is_not_taken_for_production() -> Result<()> {
     let production = Server::start(Setup::default()).await?;
-    let (client, cli) = (production.client()?, production.commands());
+    let client = production.client()?;
+    let cli = production.commands();
     let place = production.scratch().join("backups").display().to_string();
     publish(&client, JOURNEY).await?;
     backup(&production, &place).await?;
@@ -123,7 +124,8 @@ async fn after_a_restore_only_the_same_action_has_the_same_key() -> Result<()> {
     lost.kill()?;
 
     let (new, _) = restored(&place, Setup::default()).await?;
-    let (client, earlier) = (new.client()?, shop.got().len());
+    let client = new.client()?;
+    let earlier = shop.got().len();
     client.cluster_begin_restored("test").await?;
     for ((name, later, is_repeat), before) in cases.into_iter().zip(keys) {
         if let Some((kind, id)) = later {

@@ -63,7 +63,8 @@ fn files(dir: &Path, found: &mut Vec<PathBuf>) -> Result<()> {
 /// The raw bytes of every file are searched. That also covers LZ4 blocks, which store the first occurrence of any text literally.
 /// In addition, the checkpoints' zstd frames are decompressed, and the history and checkpoint stores are read row by row.
 pub fn search(dir: &Path, words: &[&str], chunks: &[Vec<u8>]) -> Result<Findings> {
-    let (mut found, mut paths) = (Findings::default(), Vec::new());
+    let mut found = Findings::default();
+    let mut paths = Vec::new();
     files(dir, &mut paths)?;
     for path in paths {
         let bytes = read_used(&path)?;

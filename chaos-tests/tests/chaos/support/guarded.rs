@@ -96,7 +96,8 @@ pub async fn new_token(admin: &Client, account: &str, profile: &str) -> Result<S
         ..ServiceAccount::default()
     };
     admin.create_account(new, "test").await?;
-    let (scope, lifetime) = (TokenScope::default(), TokenLifetime::Default);
+    let scope = TokenScope::default();
+    let lifetime = TokenLifetime::Default;
     let created = admin.create_token(account, "", scope, lifetime, "test");
     Ok(created.await?.secret)
 }

@@ -41,7 +41,8 @@ impl MockApi {
         respond: impl Fn(&Request) -> (u16, Value) + Send + Sync + 'static,
     ) -> Result<MockApi> {
         let requests: Arc<Mutex<Vec<Request>>> = Arc::default();
-        let (received, respond) = (requests.clone(), Arc::new(respond));
+        let received = requests.clone();
+        let respond = Arc::new(respond);
         let handler = move |method: Method, uri: Uri, headers: HeaderMap, body: String| {
             let line = format!("{method} {uri}");
             let request = Request { line, headers, body };
@@ -167,7 +168,8 @@ stages:
 
     /// Starts a journey published by [`Bench::journey`], and waits for the execution to end.
     pub async fn call(&self, journey: &str, who: &str) -> Result<Execution> {
-        let (who, kind) = (customer(who), format!("{journey}.go"));
+        let who = customer(who);
+        let kind = format!("{journey}.go");
         send(&self.client, signal(&kind, &who, &kind)).await?;
         until_execution(&self.client, &who, journey, "ends", |e| e.stage != "calling").await
     }

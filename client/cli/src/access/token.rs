@@ -127,7 +127,8 @@ pub(crate) async fn run(
                 workspaces: new.workspaces,
                 sources: new.sources,
             };
-            let (account, name) = (new.account.unwrap_or_default(), new.name.unwrap_or_default());
+            let account = new.account.unwrap_or_default();
+            let name = new.name.unwrap_or_default();
             let lifetime = new.expires.unwrap_or_default();
             let created = client.create_token(&account, &name, scope, lifetime, new.actor.name());
             let created = created.await?;

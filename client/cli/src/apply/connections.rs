@@ -13,7 +13,8 @@ const STORED: &str = "secret:";
 
 /// Parses a secret's location as `(environment variable, file)`. Exactly one of the two is set.
 fn read_secret(node: Node) -> Parsed<(String, String)> {
-    let (line, column) = (node.line, node.column);
+    let line = node.line;
+    let column = node.column;
     let location = Fields::read(node, |fields| {
         let env = fields.or_default("env", text)?;
         let file: String = fields.or_default("file", text)?;

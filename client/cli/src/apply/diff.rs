@@ -11,7 +11,8 @@ fn marked<'a>(old: &[&'a str], new: &[&'a str]) -> Vec<(char, &'a str)> {
     let head = old.iter().zip(new).take_while(is_same).count();
     let ends = old[head..].iter().rev().zip(new[head..].iter().rev());
     let tail = ends.take_while(is_same).count();
-    let (from, to) = (&old[head..old.len() - tail], &new[head..new.len() - tail]);
+    let from = &old[head..old.len() - tail];
+    let to = &new[head..new.len() - tail];
 
     // `common[i][j]` is the length of the longest common subsequence of `from[i..]` and `to[j..]`.
     let mut common = Vec::new();
@@ -28,7 +29,8 @@ fn marked<'a>(old: &[&'a str], new: &[&'a str]) -> Vec<(char, &'a str)> {
         }
     }
     let mut lines = Vec::from_iter(old[..head].iter().map(|line| (' ', *line)));
-    let (mut i, mut j) = (0, 0);
+    let mut i = 0;
+    let mut j = 0;
     while !common.is_empty() && i < from.len() && j < to.len() {
         if from[i] == to[j] {
             lines.push((' ', from[i]));
@@ -51,7 +53,8 @@ fn marked<'a>(old: &[&'a str], new: &[&'a str]) -> Vec<(char, &'a str)> {
 pub(super) fn diff(before: &str, after: &str) -> Vec<String> {
     let [old, new] = [before, after].map(|text| Vec::from_iter(text.split_inclusive('\n')));
     let lines = marked(&old, &new);
-    let (mut shown, mut last) = (Vec::new(), None);
+    let mut shown = Vec::new();
+    let mut last = None;
     for (index, (mark, line)) in lines.iter().enumerate() {
         let around = index.saturating_sub(CONTEXT)..lines.len().min(index + CONTEXT + 1);
         if lines[around].iter().all(|(mark, _)| *mark == ' ') {

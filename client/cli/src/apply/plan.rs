@@ -131,8 +131,10 @@ pub(super) fn compare(local: &Objects, remote: &Remote, steps: &Steps<'_>, prune
 impl Planner<'_> {
     fn save(&mut self, object: &Object) {
         let found = self.remote.objects.get(&object.key());
-        let (current, state) = (found.map(|f| &f.0), found.map(|f| f.1.clone()));
-        let (content, state) = (current.map(|c| &c.content), state.unwrap_or_default());
+        let current = found.map(|f| &f.0);
+        let state = found.map(|f| f.1.clone());
+        let content = current.map(|c| &c.content);
+        let state = state.unwrap_or_default();
         let object = &object.completed(current);
         if let (Content::Map(new), Some(Content::Map(old))) = (&object.content, content) {
             return match object.kind {
@@ -176,7 +178,8 @@ impl Planner<'_> {
         current: Option<&Object>,
         state: &RemoteState,
     ) -> Option<String> {
-        let (kind, name) = (object.kind.word(), &object.name);
+        let kind = object.kind.word();
+        let name = &object.name;
         if self.remote.owned.contains(&object.key()) {
             return Some(format!(
                 "{kind} {name} belongs to the integration {name}; change it under `overrides` in that integration's file"

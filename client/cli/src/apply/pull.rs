@@ -31,7 +31,8 @@ pub(crate) async fn run(
     global: &GlobalOpts,
     output: &mut Output,
 ) -> Result<Exit, CliError> {
-    let (root, mut problems) = (args.directory.as_path(), Vec::new());
+    let root = args.directory.as_path();
+    let mut problems = Vec::new();
     let mut local = Objects::new();
     if root.exists() {
         let files = directory::read(root, &mut problems)?;
@@ -45,7 +46,8 @@ pub(crate) async fn run(
     let remote = remote::read(&client, &Kind::ALL.into()).await;
     let remote = remote.map_err(CliError::reading)?;
 
-    let (mut files, mut exit) = (Vec::new(), Exit::Done);
+    let mut files = Vec::new();
+    let mut exit = Exit::Done;
     for (key, (object, state)) in &remote.objects {
         let existing = local.remove(key).map(|own| own.completed(Some(object)));
         let path = &existing.as_ref().unwrap_or(object).path;
@@ -130,7 +132,8 @@ fn changed_files(saved: &Object, existing: Option<&Object>) -> Vec<(File, bool)>
 
 /// Warns of state that would make the files behave differently in another workspace.
 fn omission(object: &Object, state: &RemoteState) -> Option<String> {
-    let (kind, name) = (object.kind.word(), &object.name);
+    let kind = object.kind.word();
+    let name = &object.name;
     let unrecorded = "but files don't record that, so in a new workspace `apply` will";
     match (state.is_off, state.rollout) {
         (true, _) => Some(format!("{kind} {name} is not active, {unrecorded} activate it")),
@@ -144,7 +147,8 @@ fn omission(object: &Object, state: &RemoteState) -> Option<String> {
 
 /// Warns about URLs that may contain secrets, and about absolute secret paths that another workspace should not reuse.
 fn exposures(object: &Object) -> Vec<String> {
-    let (mut content, mut found) = (object.content.clone(), Vec::new());
+    let mut content = object.content.clone();
+    let mut found = Vec::new();
     let has_url = matches!(object.kind, Kind::Endpoint | Kind::Integration);
     if has_url && content.render().lines().any(|line| secrets::masked(line).is_some()) {
         found.push("a URL here may contain a secret; if so, store it as the credential `url` before you commit this".to_owned());

@@ -111,7 +111,8 @@ impl Remote {
                 disabled.retain(|endpoint| endpoint.disabled.is_some());
                 for saved in client.integrations().await? {
                     let is_off = saved.outgoing && disabled.iter().any(|e| e.name == saved.name);
-                    let (name, is_outdated) = (saved.name.clone(), saved.outdated);
+                    let name = saved.name.clone();
+                    let is_outdated = saved.outdated;
                     let parts = [(Kind::Hook, saved.incoming), (Kind::Endpoint, saved.outgoing)];
                     let parts = parts.into_iter().filter(|(_, exists)| *exists);
                     self.owned.extend(parts.map(|(part, _)| (part, name.clone())));
@@ -122,7 +123,8 @@ impl Remote {
             }
             Kind::Endpoint => {
                 for endpoint in client.endpoints().await? {
-                    let (name, is_off) = (endpoint.name.clone(), endpoint.disabled.is_some());
+                    let name = endpoint.name.clone();
+                    let is_off = endpoint.disabled.is_some();
                     if !self.owned.contains(&(kind, name.clone())) {
                         let (_, state) = self.add(kind, &name, Content::Endpoint(endpoint.into()));
                         state.is_off = is_off;

@@ -94,7 +94,8 @@ pub(super) fn preview(changes: &[Change], output: &mut Output) {
 
 pub(super) fn results(changes: &[Change], statuses: &[Status], output: &mut Output) {
     for (change, status) in changes.iter().zip(statuses) {
-        let (verb, label) = (verb(change), plain(&change.label()));
+        let verb = verb(change);
+        let label = plain(&change.label());
         output.data(match status {
             Status::Applied => format!("{verb}d {label}"),
             Status::Failed => format!("failed: {verb} {label}"),
@@ -113,7 +114,8 @@ pub(super) fn results(changes: &[Change], statuses: &[Status], output: &mut Outp
 }
 
 pub(super) fn unlisted(plan: &Plan, output: &mut Output) {
-    let (count, all) = (plan.unlisted.len(), plan.unlisted.iter());
+    let count = plan.unlisted.len();
+    let all = plan.unlisted.iter();
     let mut names = Vec::from_iter(all.take(NAMED).map(|(kind, name)| label(kind, name)));
     if count > NAMED {
         names.push(format!("and {} more", count - NAMED));

@@ -203,7 +203,8 @@ impl Steps<'_> {
     }
 
     fn save_text(&self, object: &Object, text: String, state: &RemoteState) -> Step {
-        let (name, note) = (object.name.clone(), self.note.to_owned());
+        let name = object.name.clone();
+        let note = self.note.to_owned();
         let expected_revision = Some(state.revision);
         match object.kind {
             Kind::Journey => self.publish(object, text, state),
@@ -269,13 +270,15 @@ impl Steps<'_> {
     }
 
     pub fn save_view(&self, name: &str, address: &str, expected_revision: u64) -> Step {
-        let (name, address) = (name.to_owned(), address.to_owned());
+        let name = name.to_owned();
+        let address = address.to_owned();
         let request = request!(self, PutViewRequest { name, address, expected_revision });
         step(rpc::views::Put, request, |put| Reply::unless_conflict(put.saved, Vec::new()))
     }
 
     pub fn change_paths(&self, name: &str, change: DefinitionChange) -> Step {
-        let (name, change) = (name.to_owned(), i32::from(change));
+        let name = name.to_owned();
+        let change = i32::from(change);
         let request = request!(self, ChangeDefinitionRequest { name, change });
         step(rpc::paths::ChangeDefinition, request, ignore)
     }

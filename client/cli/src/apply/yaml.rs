@@ -73,7 +73,8 @@ pub(super) fn converted<T>(
     node: Node,
     convert: impl FnOnce(&str) -> Result<T, String>,
 ) -> Parsed<T> {
-    let (line, column) = (node.line, node.column);
+    let line = node.line;
+    let column = node.column;
     convert(&text(node)?).map_err(|why| error_at(line, column, why))
 }
 
@@ -126,7 +127,8 @@ pub(super) fn map<T, C: FromIterator<(String, T)>>(
 /// Reads names and values in their order. A name may be repeated.
 pub(super) fn identifiers(node: Node) -> Parsed<Vec<v1::Identifier>> {
     let read = |(key, value): (Key, Node)| {
-        let (name, value) = (key.name, text(value)?);
+        let name = key.name;
+        let value = text(value)?;
         Ok(v1::Identifier { name, value })
     };
     entries(node)?.into_iter().map(read).collect()
@@ -153,7 +155,8 @@ impl Fields {
         let Some((key, _)) = fields.entries.first() else {
             return Ok(value);
         };
-        let (name, known) = (&key.name, fields.known.join(", "));
+        let name = &key.name;
+        let known = fields.known.join(", ");
         let message = format!("unknown key `{name}`; expected one of: {known}");
         Err(error_at(key.line, key.column, message))
     }
@@ -288,7 +291,8 @@ impl Yaml {
             }
             Yaml::Map(entries) => {
                 for (key, value) in entries {
-                    let (key, mut own) = (scalar(key), value.lines().into_iter());
+                    let key = scalar(key);
+                    let mut own = value.lines().into_iter();
                     if matches!(value, Yaml::List(_) | Yaml::Map(_)) && !value.is_empty() {
                         lines.push(format!("{key}:"));
                     } else {

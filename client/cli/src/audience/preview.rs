@@ -17,7 +17,8 @@ const SAMPLES: u32 = 5;
 pub(super) async fn run(client: &Client, file: &Path, output: &mut Output) -> Result<(), CliError> {
     let text = read(file)?;
     let fetch = |token| client.preview_audience(&text, SAMPLES, token);
-    let (mut pager, mut total) = (Pager::reading(), v1::PreviewAudienceResponse::default());
+    let mut pager = Pager::reading();
+    let mut total = v1::PreviewAudienceResponse::default();
     while let Some(page) = pager.next(fetch).await? {
         check(file, &page.problems, output)?;
         add(&mut total, page);

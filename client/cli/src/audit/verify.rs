@@ -45,7 +45,8 @@ pub(super) async fn run(
         }
         CliError::no(format!("{name} failed verification: {why}"))
     })?;
-    let (rows, exported_at) = (verified.rows, verified.header.exported_at);
+    let rows = verified.rows;
+    let exported_at = verified.header.exported_at;
     if output.json() {
         let chains = verified.chains.iter().map(|(shard, chain)| {
             json!({ "shard": shard, "first": chain.first, "last": chain.last, "hash": chain.hash })

@@ -120,7 +120,8 @@ fn selection(batch: &v1::Batch) -> Vec<(&'static str, String)> {
 }
 
 fn to_json(batch: &v1::Batch) -> Value {
-    let (counts, (name, _, options)) = (batch.counts.unwrap_or_default(), operation(batch));
+    let counts = batch.counts.unwrap_or_default();
+    let (name, _, options) = operation(batch);
     let filter: serde_json::Map<String, Value> =
         selection(batch).into_iter().map(|(name, value)| (name.to_owned(), value.into())).collect();
     let reason = |one: &v1::BatchReason| {
@@ -292,7 +293,8 @@ impl Results {
 
     pub fn add(&mut self, results: Vec<v1::BatchResult>, output: &mut Output) {
         for result in results {
-            let (outcome, customer) = (outcome(result.outcome()), result.customer.as_ref());
+            let outcome = outcome(result.outcome());
+            let customer = result.customer.as_ref();
             if output.json() {
                 output.line(&json!({
                     "execution": result.execution,

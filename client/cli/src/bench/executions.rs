@@ -37,7 +37,9 @@ pub(super) async fn run(
     for place in 0..args.connections {
         // Each client has its own connection and stream.
         let client = global.client().await?.with_deadline(DEADLINE_MAX);
-        let (args, run, bar) = (args.clone(), run.clone(), bar.clone());
+        let args = args.clone();
+        let run = run.clone();
+        let bar = bar.clone();
         senders.spawn(async move { start(&client, &args, &run, place, bar.as_ref()).await });
     }
     let mut started = 0;

@@ -166,7 +166,9 @@ impl Connections {
                 .map(|(_, channels)| channels[slot % channels.len()].clone())
                 .collect();
             let shares = shares.clone();
-            let (load, target, ids) = (load.clone(), self.target, self.next_id.clone());
+            let load = load.clone();
+            let target = self.target;
+            let ids = self.next_id.clone();
             clients.spawn(async move {
                 let mut run = Run::new();
                 let mut turn = Turn::new(slot, load.in_flight, load.customers);
@@ -226,7 +228,8 @@ impl Connections {
             let (_, channels) = &self.nodes[shares.node[customer]];
             let channel = channels[number % channels.len()].clone();
             let signal = self.request(load, customer);
-            let (target, workspace) = (self.target, load.workspace.clone());
+            let target = self.target;
+            let workspace = load.workspace.clone();
             calls.spawn(async move {
                 let answer = call(target, channel, &workspace, signal).await;
                 drop(permit);

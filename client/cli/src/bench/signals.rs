@@ -60,7 +60,8 @@ pub(super) async fn run(
     for in_flight in counts {
         let load = Load { in_flight: in_flight.unwrap_or(args.connections), ..load.clone() };
         let name = named(in_flight);
-        let (mut echo_runs, mut server_runs) = (Vec::new(), Vec::new());
+        let mut echo_runs = Vec::new();
+        let mut server_runs = Vec::new();
         for round in 1..=args.rounds {
             if let Some((connections, pid)) = &yardstick {
                 echo_runs.push(one(connections, &load, *pid).await?);

@@ -70,7 +70,8 @@ pub(super) fn broadcast(broadcast: &v1::Broadcast, output: &mut Output) {
         }
     };
     let content = broadcast.content.clone().unwrap_or_default();
-    let (zone, ceiling) = (&broadcast.time_zone, show::count(broadcast.at_most));
+    let zone = &broadcast.time_zone;
+    let ceiling = show::count(broadcast.at_most);
     row("state", state(broadcast));
     row("note", broadcast.note.clone());
     row("audience", format!("{} (at most {ceiling})", recipients(&content)));

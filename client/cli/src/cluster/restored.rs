@@ -137,8 +137,8 @@ fn paused(status: &v1::ClusterStatus) -> impl Iterator<Item = &v1::HealthProblem
 }
 
 fn lost(restore: &v1::RestoreInfo) -> Vec<String> {
-    let (since, until) =
-        (show::time(Some(restore.at)), show::time(Some(restore.consent_until.max(restore.at))));
+    let since = show::time(Some(restore.at));
+    let until = show::time(Some(restore.consent_until.max(restore.at)));
     let mut lost = vec![
         format!("signals since {since}, until your applications resend them"),
         "the record of messages sent since then, so journeys may repeat them".to_owned(),

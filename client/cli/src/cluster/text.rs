@@ -76,7 +76,8 @@ fn replica_troubles(status: &v1::ClusterStatus, shard: &v1::ShardStatus) -> Vec<
         troubles.push("replicas differ".to_owned());
     }
     let set = |nodes: &[u64]| -> BTreeSet<u64> { nodes.iter().copied().collect() };
-    let (layout, voters) = (set(&shard.layout), set(&shard.voters));
+    let layout = set(&shard.layout);
+    let voters = set(&shard.voters);
     if !voters.is_empty() && voters != layout {
         troubles.push(format!(
             "voters are {}, the layout says {}",
@@ -386,7 +387,8 @@ pub(super) fn plan(plan: &v1::PlanResponse, names: &NodeNames) -> String {
         loads.iter().find(|l| l.node == id).copied().unwrap_or_default()
     };
     for id in ids {
-        let (before, after) = (of(&plan.before, id), of(&plan.after, id));
+        let before = of(&plan.before, id);
+        let after = of(&plan.after, id);
         loads.row([
             id.to_string(),
             dash(names.name(id)),

@@ -31,7 +31,8 @@ pub(super) async fn run(
         return check(client, output).await;
     }
     let finished = client.cluster_finish_upgrade(args.by.name()).await?;
-    let (level, previous) = (finished.level, finished.previous_level);
+    let level = finished.level;
+    let previous = finished.previous_level;
     let summary = summarise(previous, level)?;
     if output.json() {
         output.value(
@@ -125,7 +126,8 @@ mod tests {
 
     #[test]
     fn an_earlier_release_cannot_report_the_upgrade_as_finished() {
-        let (old, new) = (NEWEST_LEVEL - 1, NEWEST_LEVEL);
+        let old = NEWEST_LEVEL - 1;
+        let new = NEWEST_LEVEL;
         let refusal = summarise(old, old).expect_err("nothing was finished");
         assert_eq!(refusal.exit, Exit::No);
         assert!(refusal.text.contains("runs an earlier version"));

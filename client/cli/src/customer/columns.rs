@@ -88,7 +88,8 @@ fn named<T: Copy>(choices: &[(&str, T)], word: &str) -> Result<T, String> {
 fn usage(column: &v1::AudienceColumn) -> String {
     let role = ROLES.iter().find(|(_, role)| *role == column.role());
     let format = FORMATS.iter().find(|(_, f)| *f == column.format());
-    let (role, format) = (role.map_or("", |r| r.0), format.map_or("", |f| f.0));
+    let role = role.map_or("", |r| r.0);
+    let format = format.map_or("", |f| f.0);
     match column.role() {
         ColumnRole::Unspecified => role.to_owned(),
         ColumnRole::Key | ColumnRole::Identifier if column.format() != ColumnFormat::Number => {

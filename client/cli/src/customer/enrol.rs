@@ -231,7 +231,8 @@ async fn pass(
 ) -> Result<Summary, CliError> {
     let mut summary = Summary::default();
     while !rows.is_empty() {
-        let (mut count, mut bytes) = (0, 0);
+        let mut count = 0;
+        let mut bytes = 0;
         while count < rows.len().min(BATCH) && bytes < BATCH_BYTES {
             bytes += rows[count].encoded_len();
             count += 1;

@@ -157,7 +157,8 @@ async fn open(client: &Client, args: &ImportArgs, output: &mut Output) -> Result
 /// Reads the rows into batches until the file ends or the receiver is dropped.
 fn read(list: &List, batches: &mpsc::Sender<Vec<v1::AudienceRow>>) -> Result<(), String> {
     let send = |batch| batches.blocking_send(batch).map_err(|error| error.to_string());
-    let (mut batch, mut bytes) = (Vec::new(), 0);
+    let mut batch = Vec::new();
+    let mut bytes = 0;
     list.file.try_each_row(&list.columns, &list.zone, |row| {
         if batch.len() == BATCH || bytes >= BATCH_BYTES {
             send(std::mem::take(&mut batch))?;
@@ -179,11 +180,12 @@ async fn pass(
 ) -> Result<Summary, CliError> {
     let mut summary = Summary::new(args.rejected.as_deref())?;
     let done = Arc::new(AtomicU64::new(0));
-    let (label, total) =
-        (if dry_run { "checking" } else { "importing" }, list.file.row_count() as u64);
+    let label = if dry_run { "checking" } else { "importing" };
+    let total = list.file.row_count() as u64;
     let mut progress =
         Progress::new(output.terminal() && !output.json(), label, Some(total), done.clone());
-    let ((sender, batches), list) = (mpsc::channel(1), list.clone());
+    let (sender, batches) = mpsc::channel(1);
+    let list = list.clone();
     let reader = tokio::task::spawn_blocking(move || read(&list, &sender));
     let requests = ReceiverStream::new(batches).map(|mut rows: Vec<v1::AudienceRow>| async move {
         let customers = Vec::from_iter(
@@ -230,8 +232,8 @@ pub(super) async fn submit(
     let mut waiting = Vec::from_iter(0..customers.len());
     let mut progressed = Instant::now();
     while !waiting.is_empty() {
-        let (batch, count) =
-            (waiting.iter().map(|index| customers[*index].clone()).collect(), waiting.len());
+        let batch = waiting.iter().map(|index| customers[*index].clone()).collect();
+        let count = waiting.len();
         let response = client.import_customers(batch, dry_run).await;
         for (index, mut result) in
             waiting.iter().zip(response.map_err(|error| stopped(error.into()))?)

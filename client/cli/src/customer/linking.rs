@@ -134,7 +134,8 @@ pub(super) async fn merge(
             "" => "the journey allows only one run".to_owned(),
             older => format!("{older} continues"),
         };
-        let (journey, ends) = (&run.journey, &run.ends);
+        let journey = &run.journey;
+        let ends = &run.ends;
         output.talk(format_args!("{journey}: {ends} ends as merged; {why}"));
     }
     if !merged.left_out.is_empty() {

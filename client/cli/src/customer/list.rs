@@ -34,7 +34,8 @@ async fn count(client: &Client, search: &str, output: &mut Output) -> Result<(),
             ..Default::default()
         })
     };
-    let (mut pager, mut count) = (Pager::reading(), 0);
+    let mut pager = Pager::reading();
+    let mut count = 0;
     while let Some(page) = pager.next(fetch).await? {
         // An earlier release returns the customers instead of their number.
         count += page.count + page.customers.len() as u64;

@@ -179,7 +179,8 @@ pub(super) async fn show(
         }
     }
     if let Some(reason) = &args.confirm {
-        let (actor, forget) = (args.actor.name(), args.forget_locations);
+        let actor = args.actor.name();
+        let forget = args.forget_locations;
         client.confirm_erasure(&args.id, actor, reason, forget).await?;
     }
     let found = client.erasure(&args.id, args.verify.as_ref()).await;
@@ -219,8 +220,8 @@ pub(super) async fn list(
                 output.line(&to_json(&erasure));
                 continue;
             }
-            let (state, at) =
-                (state(&erasure).replace('_', " "), show::time(Some(erasure.requested_at)));
+            let state = state(&erasure).replace('_', " ");
+            let at = show::time(Some(erasure.requested_at));
             table.row([erasure.id, state, at, erasure.actor, erasure.reason]);
         }
     }
@@ -323,10 +324,12 @@ fn text(erasure: &v1::Erasure, searches: &[v1::ErasureSearch]) -> String {
     if erasure.pseudonym.is_empty() {
         line("customers", format!("all of workspace {}", erasure.workspace));
     } else {
-        let (identifiers, executions, signals) =
-            (erasure.identifiers, erasure.executions, erasure.signals);
+        let identifiers = erasure.identifiers;
+        let executions = erasure.executions;
+        let signals = erasure.signals;
         if erasure.inactive_before.is_some() {
-            let (count, since) = (erasure.customers, show::time(erasure.inactive_before));
+            let count = erasure.customers;
+            let since = show::time(erasure.inactive_before);
             line("customers", format!("{count} with no activity since {since}"));
         } else {
             line("pseudonym", erasure.pseudonym.clone());

@@ -140,7 +140,8 @@ pub(super) async fn run(
 }
 
 fn next_step(subject: Subject, args: &SetArgs, preview: &PreviewRetentionResponse) -> String {
-    let (days, code) = (args.days, &preview.confirmation);
+    let days = args.days;
+    let code = &preview.confirmation;
     let command = match subject {
         Subject::Customers => "retention",
         Subject::History => "history-retention",

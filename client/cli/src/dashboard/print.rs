@@ -120,7 +120,8 @@ pub(super) fn result(result: &RunDashboardResponse, output: &mut Output) {
         }));
         return;
     }
-    let (title, period) = (email::printable(&result.title), &result.period);
+    let title = email::printable(&result.title);
+    let period = &result.period;
     output.data(format_args!("{title}: {period} ({})", result.time_zone));
     for filter in result.filters.iter().filter(|one| !one.selected.is_empty()) {
         let values = filter.selected.iter();

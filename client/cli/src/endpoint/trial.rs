@@ -40,7 +40,8 @@ pub(super) async fn run(
     for (name, value) in args.input {
         inputs[name] = Value::String(value);
     }
-    let (name, operation) = (&args.name, &args.operation.unwrap_or_default());
+    let name = &args.name;
+    let operation = &args.operation.unwrap_or_default();
     let tried = if args.dry_run {
         let preview = client.preview_endpoint(name, operation, &inputs).await;
         preview.map_err(CliError::reading)?

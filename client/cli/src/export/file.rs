@@ -70,7 +70,8 @@ pub(super) async fn export(
         }
     };
 
-    let (mut cursor, mut fetched) = (header.started.cursor.clone(), 0);
+    let mut cursor = header.started.cursor.clone();
+    let mut fetched = 0;
     while let Some(page) = journal.read::<v1::ReadExportResponse>().map_err(failed)? {
         fetched += page.rows.len() as u64;
         cursor = page.cursor;
@@ -89,7 +90,8 @@ pub(super) async fn export(
         journal.append(&page).map_err(failed)?;
         if !output.terminal() && logged.elapsed() >= LOG_EVERY {
             logged = Instant::now();
-            let (percent, rows) = (page.progress * 100.0, show::count(pages.rows));
+            let percent = page.progress * 100.0;
+            let rows = show::count(pages.rows);
             output.talk(format_args!("{percent:.0}% done, {rows} rows"));
         }
     }

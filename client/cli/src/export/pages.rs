@@ -42,7 +42,8 @@ impl Pages<'_> {
         }
         let until = Instant::now() + RETRY_FOR;
         let page = loop {
-            let (client, size) = (&self.job.client, self.job.args.page_size);
+            let client = &self.job.client;
+            let size = self.job.args.page_size;
             let page = client.read_export(&self.cursor, size).await;
             match page.map_err(CliError::reading) {
                 Err(error) if error.exit == Exit::Unreachable && Instant::now() < until => {

@@ -113,7 +113,8 @@ impl OldRows {
             }
         }
         let journeys = self.journeys.as_deref().unwrap_or_default();
-        let (mut rows, mut oldest) = (0, i64::MAX);
+        let mut rows = 0;
+        let mut oldest = i64::MAX;
         let mut triggered = BTreeSet::new();
         for (kind, old) in &self.by_type {
             let mut matching = journeys.iter().filter(|j| j.reacts_to(kind, old)).peekable();

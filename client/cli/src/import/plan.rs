@@ -50,7 +50,8 @@ pub(super) fn plan(
     old: &mut OldRows,
     output: &mut Output,
 ) -> Result<Vec<Batch>, CliError> {
-    let (files, order) = (&args.files, args.order);
+    let files = &args.files;
+    let order = args.order;
     if args.history {
         for path in files.iter().filter(|path| path.is_file()) {
             look(path, mapping, people, titles, old, output)?;
@@ -111,7 +112,8 @@ pub(super) fn plan(
     let mut batches = Vec::new();
     for file in seen {
         if file.backward > 0 && order.is_none() {
-            let (path, count) = (file.path.display(), rows(file.backward));
+            let path = file.path.display();
+            let count = rows(file.backward);
             output.talk(format_args!("warning: {path}: {count} {HOW}"));
         }
         batches.push(Batch {
@@ -137,7 +139,8 @@ fn look(
     let visible = output.terminal() && !output.json();
     let mut progress = Progress::new(visible, "looking", reader.size(), reader.counter());
     let mut course = Course::of(people.cloned());
-    let (mut earliest, mut latest): (Option<i64>, Option<i64>) = (None, None);
+    let mut earliest: Option<i64> = None;
+    let mut latest: Option<i64> = None;
     while let Ok(Some(row)) = reader.next_row() {
         progress.row();
         if let Ok(signal) = &row.signal {

@@ -35,7 +35,8 @@ pub(super) async fn run(
     global: &GlobalOpts,
     output: &mut Output,
 ) -> Result<Exit, CliError> {
-    let (name, to) = (&args.name, &args.to);
+    let name = &args.name;
+    let to = &args.to;
     let request = v1::CopyJourneyRequest {
         workspace: to.clone(),
         journey: name.clone(),

@@ -48,7 +48,8 @@ pub(super) async fn migrate(
     let migration =
         v1::Migration { share: args.share.unwrap_or_default(), ..args.versions.migration()? };
     let mut filter = args.filter.wire();
-    let (name, from) = (&args.name, migration.from_version);
+    let name = &args.name;
+    let from = migration.from_version;
     if filter.journeys.iter().any(|j| j != name) || filter.versions.iter().any(|v| *v != from) {
         return Err(CliError::usage(format!(
             "--journey and --version would exclude every execution of {name} version {from}: leave them out"
@@ -70,7 +71,8 @@ pub(super) async fn rollback(
     global: &GlobalOpts,
     output: &mut Output,
 ) -> Result<Exit, CliError> {
-    let (name, to) = (&args.name, args.to);
+    let name = &args.name;
+    let to = args.to;
     let client = global.client().await?;
     let wanted = client.journey(name, Some(to)).await;
     let wanted = wanted.map_err(CliError::reading)?;
@@ -128,7 +130,8 @@ async fn show_plan(
     let blocked = plan.stages.iter().filter(|stage| !stage.problem.is_empty());
     let problems: Vec<String> = blocked
         .map(|stage| {
-            let (count, name) = (show::count(stage.executions), &stage.stage);
+            let count = show::count(stage.executions);
+            let name = &stage.stage;
             format!("{}, with --map {name}=STAGE ({count} in it)", stage.problem)
         })
         .collect();

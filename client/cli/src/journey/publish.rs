@@ -88,7 +88,8 @@ pub(super) async fn run(
             (false, false) => "is published, but not yet live everywhere",
         };
         let share = answer.rollout.map_or_else(String::new, |rollout| {
-            let (share, others) = (rollout.share, rollout.previous_version);
+            let share = rollout.share;
+            let others = rollout.previous_version;
             format!(" for {share}% of entering customers; the others get version {others}")
         });
         output.data(format_args!("{} version {} {how}{share}", answer.journey, answer.version));

@@ -14,7 +14,8 @@ pub(super) async fn activate(
 ) -> Result<Exit, CliError> {
     let client = global.client().await?;
     let response = client.resume_journey(&args.name, args.discard_entries, args.by.name()).await?;
-    let (waited, refused) = (response.waiting_customers, response.refused_entries);
+    let waited = response.waiting_customers;
+    let refused = response.refused_entries;
     let info = response.journey.unwrap_or_default();
     if output.json() {
         let mut value = json::journey(&info);
@@ -51,7 +52,9 @@ pub(super) async fn deactivate(
     global: &GlobalOpts,
     output: &mut Output,
 ) -> Result<Exit, CliError> {
-    let (client, name, by) = (global.client().await?, &args.name, args.by.name());
+    let client = global.client().await?;
+    let name = &args.name;
+    let by = args.by.name();
     let info = match args.mode {
         Mode::Pause => client.pause_journey(name, by).await?,
         Mode::Hold => client.deactivate(name, Deactivation::Hold, by).await?,

@@ -48,7 +48,8 @@ pub(super) fn run(args: &TestArgs, output: &mut Output) -> Result<Exit, CliError
     let audiences = audiences::read_all(&args.audience, output)?;
     let mut exit = Exit::Done;
     let mut files = Vec::new();
-    let (mut passed, mut failed) = (0_usize, 0_usize);
+    let mut passed = 0_usize;
+    let mut failed = 0_usize;
     for path in &args.files {
         let journey = match &args.journey {
             Some(journey) => journey.clone(),

@@ -336,7 +336,9 @@ impl LogArgs {
             (None, None) => Called::Texts,
         };
         let (opened, definition) = self.read(path, config, called, output)?;
-        let (asked, log, query) = (format!("{names},{WARNINGS}"), &opened.log, &opened.query);
+        let asked = format!("{names},{WARNINGS}");
+        let log = &opened.log;
+        let query = &opened.query;
         let found = match &definition {
             Some(definition) => {
                 report::make_with_definition(&asked, definition, query, |needed| needed.view(log))
@@ -408,7 +410,8 @@ async fn of_server(
     output: &mut Output,
 ) -> Result<Value, CliError> {
     let client = global.client().await?;
-    let (config, mut asked) = (config.to_string(), format!("{names},{WARNINGS}"));
+    let config = config.to_string();
+    let mut asked = format!("{names},{WARNINGS}");
     let audience = args.audience.as_deref();
     let mut answer = if args.messages {
         Box::pin(client.path_report_with_messages(&asked, &config, paths, audience)).await

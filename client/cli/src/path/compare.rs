@@ -105,7 +105,8 @@ fn add_steps(table: &mut Table, steps: &[&StepDifference], stalls: &[Stall]) {
     });
     add(table, percent, shares);
     let stalls = stalls.iter().filter(|stall| stall.differs).map(|stall| {
-        let (activity, usual) = (&stall.activity, span(stall.usual_s));
+        let activity = &stall.activity;
+        let usual = span(stall.usual_s);
         let what = format!("of {activity} have no next step within the usual {usual}");
         (stall.share, what)
     });

@@ -30,7 +30,8 @@ pub(super) async fn run(
         return Ok(());
     }
     let check = found.read(&key::CONFORMANCE)?.edge_check;
-    let (all, same) = (found.read(&key::SUMMARY)?.cases, check.conforming_cases);
+    let all = found.read(&key::SUMMARY)?.cases;
+    let same = check.conforming_cases;
     if all == 0 {
         output.talk("no customers");
         return Ok(());

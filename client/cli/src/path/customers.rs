@@ -14,7 +14,9 @@ pub(super) fn show(found: &Found, output: &mut Output) -> Result<(), CliError> {
         return Ok(());
     }
     let found = found.read(&key::CASES)?;
-    let (rows, total, customers) = (found.cases, found.total, found.customers);
+    let rows = found.cases;
+    let total = found.total;
+    let customers = found.customers;
     if total == 0 {
         output.talk("no customers");
         return Ok(());

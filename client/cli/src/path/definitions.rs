@@ -97,7 +97,8 @@ pub(super) async fn publish(
     if output.json() {
         output.value(&json!({ "definition": to_json(&definition), "unchanged": answer.unchanged }));
     } else {
-        let (name, version) = (&definition.name, definition.version);
+        let name = &definition.name;
+        let version = definition.version;
         output.data(if answer.unchanged {
             format!("{name} already has this definition, as version {version}")
         } else {

@@ -16,7 +16,8 @@ pub(super) const REPORTS: &str = "summary,throughput,variants,bottlenecks,dropof
 
 /// Formats a summary, followed by the `top` paths, bottlenecks and drop-off points.
 pub(super) fn text(found: &Found, top: usize) -> Result<String, CliError> {
-    let (summary, time) = (found.read(&key::SUMMARY)?, found.read(&key::THROUGHPUT)?);
+    let summary = found.read(&key::SUMMARY)?;
+    let time = found.read(&key::THROUGHPUT)?;
     if summary.cases == 0 {
         return Ok("there are no events yet".to_owned());
     }

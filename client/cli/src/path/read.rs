@@ -84,7 +84,8 @@ impl LeftOut {
 fn cause(message: &str) -> String {
     const WORDS: usize = 6;
     let mut rest = String::new();
-    let (mut quoted, mut escaped) = (false, false);
+    let mut quoted = false;
+    let mut escaped = false;
     for c in message.chars() {
         match c {
             _ if escaped => escaped = false,

@@ -107,7 +107,8 @@ pub(super) async fn run(
         asked.push_str(" messages");
     }
     let client = global.client().await?;
-    let (mut fates, mut left) = (BTreeMap::<String, u64>::new(), 0_u64);
+    let mut fates = BTreeMap::<String, u64>::new();
+    let mut left = 0_u64;
     for some in customers.chunks(AT_ONCE) {
         let mut pending = Vec::with_capacity(some.len());
         for (name, value) in some {

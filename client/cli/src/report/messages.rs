@@ -22,8 +22,10 @@ pub(super) fn cap_json(cap: &EntryCapReport) -> Value {
 }
 
 pub(super) fn cap_text(cap: &EntryCapReport) -> String {
-    let (taken, all) = (u64::from(cap.taken), u64::from(cap.at_most));
-    let (taken, all) = (show::count(taken), show::count(all));
+    let taken = u64::from(cap.taken);
+    let all = u64::from(cap.at_most);
+    let taken = show::count(taken);
+    let all = show::count(all);
     format!("{}: {taken} of {all} places taken", cap.place)
 }
 

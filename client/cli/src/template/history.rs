@@ -71,7 +71,8 @@ pub(super) async fn restore(
     global: &GlobalOpts,
     output: &mut Output,
 ) -> Result<Exit, CliError> {
-    let (name, revision) = (&args.name, args.revision);
+    let name = &args.name;
+    let revision = args.revision;
     let client = global.client().await?;
     let saved = client.restore_template(name, revision, args.actor.name()).await?;
     if output.json() {

@@ -157,7 +157,8 @@ async fn report_removal(
         value["dry_run"] = dry_run.into();
         output.value(&value);
     } else {
-        let (person, place) = (&request.person, &request.workspace);
+        let person = &request.person;
+        let place = &request.workspace;
         output.talk(match (response.account_deleted, dry_run) {
             (true, false) => format!("deleted the account of {person}"),
             (true, true) => format!("would delete the account of {person}"),

@@ -484,7 +484,8 @@ impl SignalQueue {
     /// this one, so that they cannot overtake it.
     fn finish(&mut self, number: u64, answer: Answer) {
         if answer.is_err() {
-            let (mut behind, mut unvisited) = (BTreeSet::new(), vec![number]);
+            let mut behind = BTreeSet::new();
+            let mut unvisited = vec![number];
             while let Some(ahead) = unvisited.pop() {
                 let lanes = self.entries.get(&ahead).map_or(&[][..], |e| e.lanes());
                 let next = self.customers.behind(lanes, ahead);

@@ -24,7 +24,8 @@ fn sync_parent(dir: &Path) -> io::Result<()> {
 
 /// Leaves one complete set of checkpoints in `dir`, and none beside it.
 pub(super) fn recover(dir: &Path) -> io::Result<()> {
-    let (new, old) = (dir.with_extension("new"), dir.with_extension("old"));
+    let new = dir.with_extension("new");
+    let old = dir.with_extension("old");
     if old.exists() && new.exists() && !dir.exists() {
         std::fs::rename(&new, dir)?;
         sync_parent(dir)?;
@@ -49,12 +50,13 @@ fn copy(from: &OpenSled, to: &OpenSled) -> sled::Result<()> {
 impl SledStore {
     pub(super) fn rewrite(&self) -> Result<(), StoreFault> {
         let io = |error: io::Error| refused(error.to_string());
-        let (dir, used) =
-            (&self.dir, self.with("measuring the checkpoints", |open| open.db.size_on_disk())?);
+        let dir = &self.dir;
+        let used = self.with("measuring the checkpoints", |open| open.db.size_on_disk())?;
         if dir.join(CORRUPT_MARK).exists() {
             return Err(refused("they are damaged; restart the node".to_owned()));
         }
-        let (free, needed) = (fs2::available_space(dir).map_err(io)?, used + RESERVE_BYTES);
+        let free = fs2::available_space(dir).map_err(io)?;
+        let needed = used + RESERVE_BYTES;
         if free < needed {
             return Err(refused(format!(
                 "{needed} free bytes are needed, but the disk has {free}"
@@ -63,7 +65,8 @@ impl SledStore {
         let mut opened = self.opened.write();
         let current =
             opened.as_ref().ok_or_else(|| refused("the store has just failed".to_owned()))?;
-        let (new, number) = (dir.with_extension("new"), current.number);
+        let new = dir.with_extension("new");
+        let number = current.number;
         recover(dir).map_err(io)?;
         let target = open_sled(&new, self.cache_bytes)?;
         let copied = guarded("copying the checkpoints", move || copy(current, &target));

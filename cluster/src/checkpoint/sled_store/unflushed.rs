@@ -47,7 +47,8 @@ mod tests {
 
     #[test]
     fn a_write_during_a_flush_stays_unflushed() {
-        let (busy, quiet) = (GroupId(1), GroupId(2));
+        let busy = GroupId(1);
+        let quiet = GroupId(2);
         let mut unflushed = Unflushed::default();
         unflushed.wrote(busy, 7);
         unflushed.wrote(quiet, 7);

@@ -261,7 +261,8 @@ impl Content {
         let html = self.html.as_deref().unwrap_or_default();
         let mut warnings = [&self.omitted[..], &self.advice, &link_warnings(html)].concat();
         if html.len() > CLIPPED_BYTES {
-            let (size, limit) = (html.len() / 1000, CLIPPED_BYTES / 1000);
+            let size = html.len() / 1000;
+            let limit = CLIPPED_BYTES / 1000;
             warnings.push(format!("the HTML is {size} kB: Gmail hides everything after about {limit} kB, which may include the unsubscribe link"));
         }
         if html.contains("<img") && self.text.as_ref().is_some_and(|text| text.trim().is_empty()) {
@@ -314,7 +315,8 @@ pub fn message_id(idempotency_key: &str) -> String {
 /// Encodes a message as MIME. Its envelope always has the configured sender, `return_path`: bounces go to one mailbox, and a
 /// template's own sender cannot make the relay refuse `MAIL FROM`, which would pause all email.
 pub(super) fn encode(email: v1::Email, id: &str, return_path: &Address) -> Result<Message, String> {
-    let (from, to) = (mailbox("from", &email.from)?, mailbox("to", &email.to)?);
+    let from = mailbox("from", &email.from)?;
+    let to = mailbox("to", &email.to)?;
     // An explicit envelope has one recipient, whatever the display name holds.
     let envelope = Envelope::new(Some(return_path.clone()), vec![to.email.clone()]);
     let mut message = Message::builder()

@@ -65,7 +65,9 @@ fn decode(word: &str) -> Option<String> {
 pub(super) fn decode_authored(subject: &str, source: &str) -> String {
     let found = OPENING.captures_iter(source).take(AUTHORED_WORDS);
     let openings = Vec::from_iter(found.filter_map(|found| found.get(1)));
-    let (mut text, mut rest, mut follows_encoded) = (String::new(), subject, false);
+    let mut text = String::new();
+    let mut rest = subject;
+    let mut follows_encoded = false;
     for _ in 0..AUTHORED_WORDS {
         if !rest.contains("=?") {
             break;
@@ -98,7 +100,8 @@ pub(super) fn subject_header(subject: &str) -> HeaderValue {
     if !subject.contains("=?") {
         return header("Subject", subject);
     }
-    let (mut words, mut rest) = (Vec::new(), subject);
+    let mut words = Vec::new();
+    let mut rest = subject;
     while !rest.is_empty() {
         let (word, after) = rest.split_at(rest.floor_char_boundary(WORD_BYTES));
         words.push(format!("=?utf-8?b?{}?=", BASE64_STANDARD.encode(word)));

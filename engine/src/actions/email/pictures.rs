@@ -19,7 +19,9 @@ pub fn token(data: &[u8]) -> String {
 
 /// The path at which every node serves a picture. The revision keeps caches from showing a picture that has been replaced.
 pub fn path(picture: &CatalogDraft) -> String {
-    let (workspace, token, name) = (&picture.workspace, &picture.text, &picture.journey);
+    let workspace = &picture.workspace;
+    let token = &picture.text;
+    let name = &picture.journey;
     format!("/mail/i/{workspace}/{token}/{name}?v={}", picture.revision)
 }
 

@@ -327,7 +327,8 @@ impl Relay {
             });
         };
         let bytes = message.formatted();
-        let (from, is_reused) = (&self.from.email, connection.is_reused);
+        let from = &self.from.email;
+        let is_reused = connection.is_reused;
         let within = COMMAND.saturating_mul(attempt).min(COMMAND_MAX);
         let is_closing =
             |error: &SendError| error.fault == Fault::RelayDown || error.code == Some(421);

@@ -114,7 +114,9 @@ pub(super) fn classify(step: SmtpStep, code: u16, text: &str, recipient: &str) -
 fn enhanced_status(text: &str) -> Option<(u16, u16)> {
     let parse = |word: &str| {
         let mut parts = word.trim_matches(|c: char| !c.is_ascii_digit()).split('.');
-        let (class, subject, detail) = (parts.next()?, parts.next()?, parts.next()?);
+        let class = parts.next()?;
+        let subject = parts.next()?;
+        let detail = parts.next()?;
         let is_status = ["4", "5"].contains(&class) && parts.next().is_none();
         is_status.then_some((subject.parse().ok()?, detail.parse().ok()?))
     };

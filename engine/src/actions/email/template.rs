@@ -97,7 +97,8 @@ impl Template {
     }
 
     fn unfilled_html(&self) -> String {
-        let (marked, colour) = (self.body.written(), self.colour.unwrap_or_default());
+        let marked = self.body.written();
+        let colour = self.colour.unwrap_or_default();
         let html = self.format.render(&marked, &marked.text, colour).unwrap_or_default().html;
         if self.format == Format::Document { html } else { layout::bare(&html, Style::default()) }
     }

@@ -120,7 +120,8 @@ impl Forecast<'_> {
         journey: &Compiled,
         started: Option<&Execution>,
     ) -> Result<Vec<Prediction>, ReadError> {
-        let (mut all, mut has_bypassed) = (Vec::new(), false);
+        let mut all = Vec::new();
+        let mut has_bypassed = false;
         for defined in journey.actions() {
             let mut owed = started.iter().flat_map(|execution| &execution.owed);
             let action = owed.find(|owed| owed.action.place == defined.place);
@@ -168,7 +169,8 @@ impl Forecast<'_> {
         defined: &compiled::Action,
         action: &Action,
     ) -> Result<Prediction, ReadError> {
-        let (view, audience) = (self.shard.view(), audience(defined));
+        let view = self.shard.view();
+        let audience = audience(defined);
         let is_email = action.kind.goes_to(Destination::Relay);
         let place = (&*view, self.workspace);
         let checked = inquiry_of(self.context, place, self.customer, (defined, action), audience)
@@ -224,7 +226,8 @@ impl Forecast<'_> {
 
     /// Applies caps and quiet hours.
     fn departure(&self, channel: &str) -> Result<Prediction, ReadError> {
-        let (policy, contacts) = (self.policy(), &self.context.contacts);
+        let policy = self.policy();
+        let contacts = &self.context.contacts;
         let sent = match self.record {
             Some(record) => contacts.counting(self.shard, record, (&policy, channel), self.at)?,
             None => Vec::new(),

@@ -110,7 +110,8 @@ impl Scheduler {
         // Join the endpoint's queue before spawning, because tasks start in any order.
         let limiter = self.limiter(&attempt.customer, &attempt.action);
         let place = limiter.map(|limiter| limiter.enqueue(queue.0));
-        let (context, action) = (self.context.clone(), attempt.action_id());
+        let context = self.context.clone();
+        let action = attempt.action_id();
         self.slots.insert(action.clone(), queue);
         let is_outgoing = attempt.action.kind.is_outgoing();
         if is_outgoing {

@@ -303,7 +303,8 @@ mod tests {
     #[test]
     fn a_timer_waits_for_a_held_notice_that_could_have_preceded_it() {
         let at = |minutes: i64| Time(minutes * 60_000_000);
-        let (gap, timer) = ((at(0), at(120)), at(60));
+        let gap = (at(0), at(120));
+        let timer = at(60);
         for (changed, settle, owned_since, now, waits) in [
             (110, 0, 0, 121, true),
             (110, 30, 0, 139, true),

@@ -78,7 +78,8 @@ impl Scheduler {
         for detach in &record.linking.detaches {
             let job = (who.clone(), LinkJob::Detach(detach.merge.clone()));
             if self.running.insert(job.clone()) {
-                let (records, detach) = (records.clone(), detach.clone());
+                let records = records.clone();
+                let detach = detach.clone();
                 self.link_jobs.spawn(async move {
                     owed::detach(&*records, &job.0, detach).await;
                     job
@@ -100,7 +101,8 @@ impl Scheduler {
             sent: Vec::new(),
             in_flight,
         };
-        let (context, record) = (self.context.clone(), Arc::new(record.clone()));
+        let context = self.context.clone();
+        let record = Arc::new(record.clone());
         self.link_jobs.spawn(async move {
             let waiting = context.merges.wait(&job.0);
             while let Err(error) = complete_offer(&context, &job.0, &record, &mut offer).await {
@@ -186,7 +188,9 @@ async fn complete_offer(
 ) -> Result<(), String> {
     let mut customer = record.customer.clone();
     if !record.recent.is_empty() || record.expired.is_some() {
-        let (shard, hash, record) = (context.clone(), who.hash, record.clone());
+        let shard = context.clone();
+        let hash = who.hash;
+        let record = record.clone();
         let read = move || past::all_types(&shard, hash, &record).map_err(|e| e.to_string());
         let types = context.env.executor.blocking(read).await.flatten()?;
         Arc::make_mut(&mut customer).activity.merge(&types);

@@ -39,7 +39,8 @@ impl Scheduler {
         if self.parked.is_empty() {
             return;
         }
-        let (view, due) = (self.context.view(), &mut self.due);
+        let view = self.context.view();
+        let due = &mut self.due;
         self.parked.retain(|(workspace, quota), customers| {
             let waits = allowance(&view, workspace).is_some_and(|allowance| {
                 allowance.closed || quota.is_some_and(|quota| allowance.is_exhausted(quota, now))

@@ -43,7 +43,8 @@ pub(crate) async fn take<T>(all: Option<Arc<Semaphore>>, work: impl Future<Outpu
     let Some(all) = all else {
         return work.await;
     };
-    let (permit, mut work) = (all.acquire_many(PERMITS).await, std::pin::pin!(work));
+    let permit = all.acquire_many(PERMITS).await;
+    let mut work = std::pin::pin!(work);
     let in_time = tokio::time::timeout(LONGEST, &mut work).await;
     drop(permit);
     match in_time {
@@ -295,7 +296,8 @@ mod tests {
         let signal = || Permit::take(&requests, &Arc::default(), &Arc::default()).unwrap();
         fire(&mut shard);
 
-        let (quick, short) = (signal(), GIVE_WAY / 4);
+        let quick = signal();
+        let short = GIVE_WAY / 4;
         tokio::spawn(async move {
             tokio::time::sleep(short).await;
             drop(quick);

@@ -16,7 +16,8 @@ pub(super) fn replace(text: &str, wanted: &str, with: &str) -> String {
     let Some(first) = wanted.chars().next() else {
         return text.to_owned();
     };
-    let (mut replaced, mut copied) = (String::new(), 0);
+    let mut replaced = String::new();
+    let mut copied = 0;
     let mut steps = STEPS_PER_BYTE * (text.len() + wanted.len());
     for (at, _) in text.match_indices([first, '&', '%', '\\', '+']) {
         if at >= copied

@@ -68,7 +68,8 @@ impl Notice {
     /// # Errors
     /// The endpoint cannot be reached or did not accept the request. The message contains no secrets.
     pub async fn send(&self, sender: Sender<'_>) -> Result<(), NoticeError> {
-        let (definition, timeout) = (sender.definition()?, sender.timeout());
+        let definition = sender.definition()?;
+        let timeout = sender.timeout();
         let call = definition.call(&self.action())?;
         let request = call.request(&self.id, self.body.clone())?;
         let mut exchange = Exchange::new(sender).map_err(|failed| failed.error)?;

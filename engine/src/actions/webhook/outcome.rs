@@ -25,7 +25,8 @@ const BRIEFLY: Duration = Duration::from_secs(2);
 fn is_result_read(attempt: &Attempt) -> bool {
     let is_read = || {
         let name = attempt.action.awaited.as_ref()?;
-        let (view, execution) = (attempt.shard.as_ref()?.view(), attempt.snapshot()?.execution);
+        let view = attempt.shard.as_ref()?.view();
+        let execution = attempt.snapshot()?.execution;
         let space = view.workspace(&attempt.customer.workspace)?;
         let compiled = space.version(&execution.journey, execution.version)?;
         Some(compiled.results.contains(name))
@@ -42,7 +43,8 @@ pub(super) async fn interpret(
     call: &Call<'_>,
     mut response: reqwest::Response,
 ) -> Result<AttemptResult, Failed> {
-    let (status, redactor) = (response.status(), &exchange.redactor);
+    let status = response.status();
+    let redactor = &exchange.redactor;
     let detail = status.as_u16().to_string();
     let is_awaited = attempt.action.awaited.is_some();
     if status.is_success() && !is_awaited && !call.has_success_rule() {
@@ -96,7 +98,8 @@ pub(super) async fn interpret(
     if let Verdict::Retry(why) | Verdict::Failed(why) = &verdict
         && let Some(address) = call.opted_out(&response)
     {
-        let (status, why) = (status_line(status), redactor.quote(why));
+        let status = status_line(status);
+        let why = redactor.quote(why);
         let error = format!("{who} answered {status}: {why}");
         return Err(suppress(context, attempt, address, &error).await);
     }
@@ -153,7 +156,8 @@ async fn suppress(
     error: &str,
 ) -> Failed {
     let entry = opt_out(&attempt.action.to, address);
-    let (workspace, seen) = (&attempt.customer.workspace, EndpointHealth::Declined);
+    let workspace = &attempt.customer.workspace;
+    let seen = EndpointHealth::Declined;
     match context.authority.suppress(workspace, entry).await {
         Ok(()) => permanent(format!("{error} (the recipient has opted out)"), seen),
         Err(why) => {

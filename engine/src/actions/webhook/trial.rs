@@ -125,7 +125,8 @@ impl<'a> Trial<'a> {
     async fn exchange(&self) -> Result<v1::TryEndpointResponse, String> {
         let call = self.definition.call(&self.action)?;
         let sender = self.context.endpoints.sender(self.workspace, self.endpoint);
-        let (timeout, started) = (sender.timeout(), Instant::now());
+        let timeout = sender.timeout();
+        let started = Instant::now();
         let mut exchange = Exchange::new(sender).map_err(|failed| failed.error)?;
         let auth = self.definition.auth.as_ref();
         let sent = exchange.send_at(&self.id, self.now, self.request.clone(), auth);
@@ -136,7 +137,8 @@ impl<'a> Trial<'a> {
             }
             Err(failed) => return Err(failed.error),
         };
-        let (status, redactor) = (response.status(), &exchange.redactor);
+        let status = response.status();
+        let redactor = &exchange.redactor;
         let headers = header_map(response.headers(), redactor);
         let (bytes, incomplete) = exchange::read(response, RESPONSE_BYTES, timeout).await;
         let text = String::from_utf8_lossy(&bytes);
@@ -250,7 +252,8 @@ fn body(
             && !text.is_empty()
         {
             let value = Value::from_json(text.as_bytes()).map_err(|why| {
-                let (name, kind) = (&input.name, input.kind);
+                let name = &input.name;
+                let kind = input.kind;
                 format!("the input `{name}` must be a {kind} in JSON: {why}")
             })?;
             inputs.insert(input.name.clone(), value);

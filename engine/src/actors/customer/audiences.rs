@@ -26,7 +26,8 @@ impl AwakeCustomer {
 
     /// A copy of the pending record with up-to-date memberships. For `force`, see [`turn::Input::CatchUp`].
     pub(super) async fn caught_up(&mut self, force: bool) -> Result<CustomerState, Reply> {
-        let (mut record, view) = (self.record(), self.context.view());
+        let mut record = self.record();
+        let view = self.context.view();
         let audiences = &view.workspace_or_empty(&self.me.workspace).audiences;
         let may_be_behind =
             !audiences.is_current(&record.customer) || record.customer.audiences.due().is_some();
@@ -40,7 +41,8 @@ impl AwakeCustomer {
     }
 
     async fn catch_up(&mut self, force: bool) -> Result<Response, Reply> {
-        let (sent, now) = (Arc::new(Input::Audiences), Moment::now(self.now()));
+        let sent = Arc::new(Input::Audiences);
+        let now = Moment::now(self.now());
         self.turn(&sent, turn::Input::CatchUp { force }, now).await
     }
 

@@ -186,7 +186,8 @@ impl AwakeCustomer {
         if !matches!(selection.operation, Operation::Signal(_)) {
             return Ok(Some(targets));
         }
-        let (view, now) = (self.context.view(), self.now());
+        let view = self.context.view();
+        let now = self.now();
         let excludes = |e: &Execution| selection.excludes(&view, &record.customer, e, now);
         let mut others = record.executions.to_vec();
         others.retain(|e| !Arc::ptr_eq(e, listed) && excludes(e).is_none());
@@ -194,7 +195,8 @@ impl AwakeCustomer {
             targets.extend(others);
             return Ok(Some(targets));
         }
-        let (selection, customer) = (selection.clone(), record.customer.clone());
+        let selection = selection.clone();
+        let customer = record.customer.clone();
         let read = self.read(move |shard, hash| {
             for other in others {
                 match selection.matches_past(shard, (hash, &customer), &other) {

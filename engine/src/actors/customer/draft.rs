@@ -127,7 +127,8 @@ impl AwakeCustomer {
             self.known = Some(*record);
         }
         self.name_origins(&mut changes);
-        let (id, previous) = (self.session.next_id(), self.last());
+        let id = self.session.next_id();
+        let previous = self.last();
         bugs::decided(id, previous);
         let outcome = Outcome { customer: changes.customer, executions: changes.executions };
         let is_signal = matches!(&draft.cause, Cause::Signal(sent) if !is_internal(&sent.r#type));
@@ -256,7 +257,8 @@ impl AwakeCustomer {
         }
         Changes::update(&mut known.executions, &outcome.executions);
         // Skipped executions are not in the outcome, so they still lack their event.
-        let (all, mut search) = (&mut known.executions, InOrder::default());
+        let all = &mut known.executions;
+        let mut search = InOrder::default();
         for part in &decision.parts {
             if let Some(event) = part.unmatched()
                 && let Some(place) =

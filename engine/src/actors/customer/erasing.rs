@@ -45,7 +45,8 @@ fn reduce_to_opt_out(input: &mut Arc<Input>) {
 impl AwakeCustomer {
     /// Whether an input needs the checks of [`Self::screen_erased`].
     pub(super) fn may_be_erased(&self, input: &Input) -> bool {
-        let (workspace, key) = (&self.me.workspace, &self.me.key);
+        let workspace = &self.me.workspace;
+        let key = &self.me.key;
         match (&self.known, input) {
             (Some(known), _) => known.erased_at.is_some(),
             // Email and SMS providers identify a customer by address. The erased customer may have
@@ -73,7 +74,8 @@ impl AwakeCustomer {
             }
             _ => return Ok(None),
         };
-        let (now, opts_out) = (self.now(), consent::opts_out(signal));
+        let now = self.now();
+        let opts_out = consent::opts_out(signal);
         let time = CorrectedTime::of(sent, now).map(|c| c.time).or(signal.time);
         let is_late = self.was_erased_since(signal, sent) || self.predates_erasure(sent, time)?;
         if is_late && !opts_out {
@@ -86,7 +88,8 @@ impl AwakeCustomer {
             return Ok(None);
         }
         if opts_out {
-            let (remote, at) = (&self.context.remote, time.unwrap_or(now));
+            let remote = &self.context.remote;
+            let at = time.unwrap_or(now);
             let suppressed = remote.opt_out_erased(&self.me, signal, at).await;
             match suppressed {
                 Ok(true) => {}

@@ -56,7 +56,8 @@ impl AwakeCustomer {
     /// not respond, the input is rejected for a retry: admitting the customer could exceed the cap,
     /// and a refusal could not be undone.
     async fn reserve(&self, wanted: &Reservation) -> Result<bool, Reply> {
-        let (journey, total) = (&wanted.journey, wanted.total.as_ref());
+        let journey = &wanted.journey;
+        let total = wanted.total.as_ref();
         let reservation = stored::EntryReservation {
             workspace: self.me.workspace.to_string(),
             journey: journey.clone(),

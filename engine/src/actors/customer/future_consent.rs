@@ -68,7 +68,8 @@ impl AwakeCustomer {
         if consent::resubscribed_at(&known.customer) <= Some(now) {
             return Ok(change);
         }
-        let (mut earliest, mut opt_out) = (UNKNOWN_TIME, None);
+        let mut earliest = UNKNOWN_TIME;
+        let mut opt_out = None;
         read::records_while(&*self.context, self.me.hash, known.first_index, |record| {
             let decision = Decision::decode(&record.bytes)?;
             if decision.customer != self.me.key || decision.workspace != known.workspace {
@@ -130,7 +131,8 @@ impl AwakeCustomer {
         }
         let mut draft = self.draft_backdating(&record, BACKDATED_CONSENT, None)?;
         if self.is_customer() {
-            let (view, at) = (self.context.view(), draft.changes.moment.at);
+            let view = self.context.view();
+            let at = draft.changes.moment.at;
             let audiences = &view.workspace_or_empty(&self.me.workspace).audiences;
             let cause = sojourn_journey::audience::Cause::Past;
             audiences.reevaluate(Arc::make_mut(&mut draft.changes.customer), cause, at);

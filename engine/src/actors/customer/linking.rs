@@ -67,7 +67,8 @@ impl AwakeCustomer {
             }
             Step::Freeze(freeze) => self.freeze(record, freeze),
             Step::Offer(offer) => {
-                let (mut offer, position) = (offer.clone(), self.context.view().position);
+                let mut offer = offer.clone();
+                let position = self.context.view().position;
                 Box::pin(self.prepare_merge(&mut record, &mut offer)).await?;
                 if self.context.view().position == position {
                     self.adopt(record, &offer)

@@ -63,7 +63,8 @@ impl AwakeCustomer {
     ) -> Result<Filled, Reply> {
         self.fill_from_merged(&mut backfill, customer, execution).await?;
         self.await_decision(self.last()).await;
-        let (record, id) = (self.record(), execution.id(&self.me.workspace));
+        let record = self.record();
+        let id = execution.id(&self.me.workspace);
         let read = self.read(move |shard, hash| {
             let read = read_backfill::from_history(shard, (hash, &record), id, &mut backfill);
             Ok(read.map(|_| backfill))

@@ -75,9 +75,11 @@ impl AwakeCustomer {
         {
             return Ok(());
         }
-        let (context, view) = (&*self.context, self.context.view());
+        let context = &*self.context;
+        let view = self.context.view();
         let workspace = view.workspace_or_empty(&self.me.workspace);
-        let (watchers, audiences) = (&workspace.watchers, &workspace.audiences);
+        let watchers = &workspace.watchers;
+        let audiences = &workspace.audiences;
         if !watchers.is_current(&ours.customer.activity) {
             let found = self.summary(watchers).await?;
             Arc::make_mut(&mut ours.customer).activity.merge(&found);
@@ -142,7 +144,8 @@ impl AwakeCustomer {
     /// fields change only when decisions are applied, so the caller must first wait for pending
     /// decisions.
     pub(super) fn traced_record(&self) -> Result<CustomerState, Reply> {
-        let (mut record, bucket) = (self.record(), self.committed().map_err(Reply::internal)?);
+        let mut record = self.record();
+        let bucket = self.committed().map_err(Reply::internal)?;
         if let Some(committed) = customer_of(&bucket, &self.me.workspace, &self.me.key) {
             record.trace = committed.trace.clone();
             record.first_index = committed.first_index;

@@ -57,7 +57,8 @@ impl AwakeCustomer {
         turn: &Turn,
         signal: &Signal,
     ) -> Result<(), Reply> {
-        let (customer, at) = (turn.customer(), turn.changes.moment.at);
+        let customer = turn.customer();
+        let at = turn.changes.moment.at;
         let (Some(allowance), Some(known)) = (&workspace.allowance, &self.known) else {
             return Ok(());
         };

@@ -56,7 +56,8 @@ impl AwakeCustomer {
             if self.rows.empty.contains(&merge) {
                 continue;
             }
-            let (source, id) = (row.source.clone(), row.id.clone());
+            let source = row.source.clone();
+            let id = row.id.clone();
             let step = Step::FirstCopy(stored::FirstCopyRequest { source, id, content });
             let answer = past::ask(&self.context, &self.me.workspace, &link.identifier, step).await;
             match answer.map_err(unread)? {
@@ -90,7 +91,8 @@ impl AwakeCustomer {
         let Some(record) = self.living().filter(|known| known.recent_overflowed) else {
             return Ok(None);
         };
-        let (from, now) = (record.complete_from(), self.now());
+        let from = record.complete_from();
+        let now = self.now();
         if self.context.old_ids.lock().rules_out(self.me.hash, id, now) {
             return Ok(None);
         }

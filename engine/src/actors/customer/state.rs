@@ -54,7 +54,8 @@ impl AwakeCustomer {
         let (bucket, returning) = reload.await.map_err(Reply::Internal)?;
         self.start_from(&bucket);
         if let Some(packed) = &returning {
-            let (hash, packed) = (self.me.hash, Arc::from(&packed[..]));
+            let hash = self.me.hash;
+            let packed = Arc::from(&packed[..]);
             self.context.state.lock().opened.keep(hash, packed, bucket);
         }
         self.rows = Default::default();
@@ -117,7 +118,8 @@ impl AwakeCustomer {
         &self,
         read: impl FnOnce(&ShardContext, u64) -> Result<T, ReadError> + Send + 'static,
     ) -> Result<T, Reply> {
-        let (context, hash) = (self.context.clone(), self.me.hash);
+        let context = self.context.clone();
+        let hash = self.me.hash;
         let executor = &self.context.env.executor;
         let result = executor.blocking(move || read(&context, hash)).await;
         result.map_err(Reply::Internal)?.map_err(Reply::internal)
@@ -189,10 +191,12 @@ impl AwakeCustomer {
 
     /// Evicts a record that has been idle for the deduplication window, or expires the history of an evicted one.
     pub(super) async fn evict(&mut self) -> Result<Response, Reply> {
-        let (now, packed) = (self.now(), self.returning.as_ref());
+        let now = self.now();
+        let packed = self.returning.as_ref();
         let long_ago = Time(now.0.saturating_sub(self.context.dedup_window.0));
         let remainder = packed.and_then(|packed| retention::remainder(&self.context, packed));
-        let (is_here, expires) = (packed.is_none(), remainder.is_some());
+        let is_here = packed.is_none();
+        let expires = remainder.is_some();
         let record = match &self.known {
             // Update the audiences first, because they cannot read the history once it has expired.
             Some(_) if expires => self.caught_up(true).await?,

@@ -42,7 +42,8 @@ impl AwakeCustomer {
         // Release the executions' actors, which would otherwise keep the unrepaired times.
         self.let_executions_go();
         let mut draft = self.draft_backdating(&record, TIME_REPAIR, Some(now))?;
-        let (view, changes) = (self.context.view(), &mut draft.changes);
+        let view = self.context.view();
+        let changes = &mut draft.changes;
         let workspace = view.workspace_or_empty(&self.me.workspace);
         changes.moment = Moment::now(now);
         if self.is_customer() {

@@ -61,7 +61,8 @@ impl AwakeCustomer {
     ) -> Result<Response, Reply> {
         let view = self.context.view();
         let workspace = view.workspace_or_empty(&self.me.workspace);
-        let (mut fetched, mut notice) = (Fetched::default(), None);
+        let mut fetched = Fetched::default();
+        let mut notice = None;
         let prepared = loop {
             match self.prepare(&view, workspace, input, moment, &fetched) {
                 Ok(prepared) => break prepared,
@@ -173,7 +174,8 @@ impl AwakeCustomer {
         let moment = Moment { level: self.context.level(), ..turn.changes.moment };
         let mut search = InOrder::default();
         while let Some(asked) = turn.next_question() {
-            let (key, all) = (asked.execution, self.unsettled());
+            let key = asked.execution;
+            let all = self.unsettled();
             let place = search.position(all, |e| e.is_run(&key.journey, &key.instance, key.run));
             let pending = place.map(|place| all[place].clone());
             let context = PartContext {

@@ -171,7 +171,8 @@ impl Restore<'_> {
         let entries =
             log.iter().flat_map(|span| span.customers.iter().map(move |entry| (span, entry)));
         for (span, entry) in entries {
-            let (hash, check) = (entry.hash, entry.check);
+            let hash = entry.hash;
+            let check = entry.check;
             let id = RecordId { hash, check };
             let erased_at = self.record_or_new(id)?.0.erased_at.map(|at| at.0);
             let erased_at = erased_at.max(deleted.get(entry.workspace.as_str()).copied());
@@ -190,7 +191,8 @@ impl Restore<'_> {
 
     /// The record that holds an identifier's consent once the merges and unlinks in the backup have finished.
     fn holder(&self, id: RecordId) -> Result<(CustomerState, Option<Bytes>), String> {
-        let (mut found, mut visited) = (self.record_or_new(id)?, BTreeSet::new());
+        let mut found = self.record_or_new(id)?;
+        let mut visited = BTreeSet::new();
         while visited.insert(found.0.id()) {
             let record = &found.0;
             let (to, revision) = match &record.linking.state {
@@ -202,7 +204,8 @@ impl Restore<'_> {
                 }
             };
             let next = self.record_or_new(RecordId::of(&record.workspace, &to))?;
-            let (key, theirs) = (&record.customer.key, &next.0.linking);
+            let key = &record.customer.key;
+            let theirs = &next.0.linking;
             let merge = Some(merge_to(key, revision));
             let is_unlinked = theirs.detaches.iter().any(|detach| detach.merge == merge);
             let is_adopted = theirs.adopted.contains(&(key.clone(), revision));

@@ -56,7 +56,9 @@ impl<'a> Removals<'a> {
     fn of(log: &'a [ConsentSpan]) -> Removals<'a> {
         let mut removals = Removals::default();
         for change in log.iter().flat_map(|span| &span.list) {
-            let (workspace, index, at) = (change.workspace.as_str(), change.index, change.at);
+            let workspace = change.workspace.as_str();
+            let index = change.index;
+            let at = change.at;
             let stamp = Stamp { index, at };
             if change.replaces {
                 removals.lists.entry(workspace).or_default().push(stamp);
@@ -91,7 +93,8 @@ fn survivors<'a>(
     mut each: impl FnMut(Key<'a>, i64, Stamp),
 ) {
     for change in log.iter().flat_map(|span| &span.list) {
-        let (index, at) = (change.index, change.at);
+        let index = change.index;
+        let at = change.at;
         for entry in &change.listed {
             let key = key_of(&change.workspace, entry);
             // For an entry in a snapshot, compare removals with the time at which the entry was added. A lagging replica can
@@ -247,7 +250,8 @@ impl Unnamed {
                 break;
             }
             for record in read::bucket(machine, customer)?.0.iter() {
-                let (workspace, names) = (&record.workspace, ADDRESSES.into_iter());
+                let workspace = &record.workspace;
+                let names = ADDRESSES.into_iter();
                 for address in names.flat_map(|name| addresses_of(&record.customer, name)) {
                     let hash = address_hash(workspace, &address);
                     if self.0.remove(&hash)

@@ -59,7 +59,8 @@ pub fn candidates(machine: &ShardMachine, after: u64) -> Vec<u64> {
     }
     let mut hashes: Vec<u64> = Vec::new();
     loop {
-        let (last, before) = (hashes.last().copied(), hashes.len());
+        let last = hashes.last().copied();
+        let before = hashes.len();
         let from = last.map_or(Bound::Unbounded, Bound::Excluded);
         let state = machine.state.lock();
         let page = state.buckets.iter_from(from).take(HASHES_AT_ONCE);

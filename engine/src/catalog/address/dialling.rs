@@ -172,7 +172,8 @@ pub fn forms(phone: &Phone, home: Option<&Country>) -> BTreeSet<String> {
     let significant = digits.trim_start_matches('0');
     forms.extend([significant.to_owned(), format!("0{significant}")]);
     for sharing in COUNTRIES.chunk_by(|a, b| a.code == b.code) {
-        let (code, mut variants) = (&sharing[0].code, sharing[0].variants(digits));
+        let code = &sharing[0].code;
+        let mut variants = sharing[0].variants(digits);
         variants.insert(significant.to_owned());
         for number in variants {
             forms.extend([format!("+{code}{number}"), format!("{code}{number}")]);
@@ -187,7 +188,8 @@ fn add_spellings(forms: &mut BTreeSet<String>, international: &str) {
     let Some((country, rest)) = Country::split(international) else {
         return;
     };
-    let (code, trunk) = (&country.code, country.trunk());
+    let code = &country.code;
+    let trunk = country.trunk();
     for number in country.variants(rest) {
         forms.extend([
             format!("+{code}{number}"),

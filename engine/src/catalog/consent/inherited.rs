@@ -90,7 +90,8 @@ impl CatalogState {
     /// The opt-outs that a person inherits from erased records. Each identifier is checked separately, because they may have
     /// belonged to different people.
     pub fn inheritance(&self, workspace: &str, who: &Subscriber) -> Inheritance {
-        let (list, mut found) = (&self.suppressions, Inheritance::default());
+        let list = &self.suppressions;
+        let mut found = Inheritance::default();
         if self.erasures.count() == 0 || list.count(workspace) == 0 {
             return found;
         }

@@ -80,7 +80,8 @@ impl Records {
     /// The links to the customers who had the record at `time` or, if nobody did, to its next holders.
     pub fn holders(&self, key: &[u8], time: i64) -> Vec<RecordLink> {
         let record: HookRecord = self.all.get(key).map(unpack).unwrap_or_default();
-        let (mut holders, mut until) = (Vec::<RecordLink>::new(), time);
+        let mut holders = Vec::<RecordLink>::new();
+        let mut until = time;
         for link in record.links {
             if link.time > until {
                 if !holders.is_empty() {

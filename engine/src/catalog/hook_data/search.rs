@@ -82,7 +82,8 @@ impl HookData {
                 .or_default()
                 .push((erasure, Person::erased_by(erasure)));
         }
-        let (mut changes, mut doubtful) = (Vec::new(), BTreeMap::new());
+        let mut changes = Vec::new();
+        let mut doubtful = BTreeMap::new();
         for (workspace, people) in workspaces {
             let mut numbers: BTreeMap<&str, Vec<u64>> = BTreeMap::new();
             for kept in self.events(workspace) {

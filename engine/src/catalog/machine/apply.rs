@@ -33,7 +33,8 @@ impl CatalogState {
     }
 
     fn apply(&mut self, index: u64, change: stored::CatalogChange) -> Result<(), String> {
-        let (at, actor) = (change.at, change.actor);
+        let at = change.at;
+        let actor = change.actor;
         self.entry_caps.expire(Time(at));
         let position = match change.change {
             Some(change) => self.dispatch(index, at, actor, change)?,
@@ -340,7 +341,8 @@ impl CatalogState {
     }
 
     fn change_hook_data(&mut self, at: i64, changes: stored::HookDataChanges) -> Position {
-        let (hooks, erasures) = (&self.hooks, &self.erasures);
+        let hooks = &self.hooks;
+        let erasures = &self.erasures;
         self.hook_data.change(changes, at, hooks, erasures);
         Keep
     }

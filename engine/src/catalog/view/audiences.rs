@@ -38,7 +38,8 @@ pub(super) fn add(view: &mut View, state: &CatalogState, old: &View) {
 }
 
 fn parse(text: &CatalogDraft, rules: Rules, old: &View) -> Option<Arc<Audience>> {
-    let (workspace, name) = (&text.workspace, &text.journey);
+    let workspace = &text.workspace;
+    let name = &text.journey;
     let before = old.workspace(workspace).and_then(|w| w.audiences.get(name));
     if let Some(before) =
         before.filter(|before| before.revision == text.revision && old.rules == rules)

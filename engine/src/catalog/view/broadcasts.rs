@@ -13,7 +13,8 @@ use std::sync::Arc;
 /// Adds each broadcast's journey. Like a deleted journey, it is hidden from lists and is not indexed by signal type.
 pub(super) fn add(view: &mut View, state: &CatalogState, old: &View) {
     for broadcast in state.broadcasts.all() {
-        let (workspace, name) = (&broadcast.workspace, journey_name(&broadcast.name));
+        let workspace = &broadcast.workspace;
+        let name = journey_name(&broadcast.name);
         let to = view.workspaces.entry(workspace.clone()).or_default();
         let earlier =
             old.workspace(workspace).filter(|w| w.formats == to.formats && old.rules == view.rules);

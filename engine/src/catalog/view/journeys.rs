@@ -108,7 +108,8 @@ pub(super) fn journey_view(
     before: Option<&Arc<JourneyView>>,
     compile: impl Fn(&stored::CatalogVersion) -> Result<Arc<Compiled>, String>,
 ) -> JourneyView {
-    let (mut versions, mut counters) = (BTreeMap::new(), DateCounters::default());
+    let mut versions = BTreeMap::new();
+    let mut counters = DateCounters::default();
     for v in &journey.versions {
         let known = before.and_then(|b| b.versions.get(&v.version));
         let mut compiled = known.map_or_else(|| compile(v), |k| k.compiled.clone());

@@ -141,7 +141,8 @@ impl Catalog for WorkspaceView {
 
     fn entering(&self, journey: &str, customer: &Identifier) -> Option<(u32, Arc<Compiled>)> {
         let view = self.journeys.get(journey)?;
-        let (live, compiled) = (view.live, view.live()?.compiled.as_ref().ok()?);
+        let live = view.live;
+        let compiled = view.live()?.compiled.as_ref().ok()?;
         match view.rollout {
             Some(v1::Rollout { share, previous_version })
                 if !is_in_share(&compiled.workspace, journey, live, customer, share) =>

@@ -38,7 +38,8 @@ impl Member<'_> {
 
     /// Why the linking rules would refuse to merge this customer with `other`, if they would.
     fn conflict(&self, other: &Member<'_>, all: &[Member<'_>]) -> Option<String> {
-        let (ours, theirs) = (self.identity, other.identity);
+        let ours = self.identity;
+        let theirs = other.identity;
         if overlap(&ours.apart, &theirs.owned) || overlap(&ours.owned, &theirs.apart) {
             return Some("linking keeps the records apart".to_owned());
         }

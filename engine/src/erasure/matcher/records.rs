@@ -80,7 +80,8 @@ impl<'a> Wanted<'a> {
         if verdict.is_none() && !is_hinted {
             return Ok(None);
         }
-        let (mut book, mut since) = (AddressBook::new(self.definitions, customer), record.last_at);
+        let mut book = AddressBook::new(self.definitions, customer);
+        let mut since = record.last_at;
         if verdict.as_ref().is_none_or(|(how, _)| *how != RecordMatch::Key) {
             each_decision(replica, hash, record, |decision| {
                 since = since.min(decision.at);
@@ -211,7 +212,8 @@ impl<'a> Wanted<'a> {
     fn judge(&self, customer: &Customer, field: &Field) -> Option<Verdict> {
         use RecordMatch::{Mention, Own, Possible};
         let likeness = self.find_in(field)?;
-        let (name, holder) = (field.name.as_str(), fields::holder(&field.name));
+        let name = field.name.as_str();
+        let holder = fields::holder(&field.name);
         let is_owned = customer.owned().any(|one| one.name == name && one.value == field.text);
         let is_free_text =
             holder == Holder::Unknown && self.address.is_some() && normalize(&field.text).is_err();

@@ -79,7 +79,8 @@ fn no_receipt_is_missed_while_a_filter_is_built_renewed_and_dropped() {
 #[test]
 fn receipts_from_another_node_pass_a_complete_filter() {
     let open = || Arc::new(Store::in_memory(Arc::new(Memory::default())).expect("it opens"));
-    let (ahead, behind) = (open(), open());
+    let ahead = open();
+    let behind = open();
     new_ids_ruled_out(&behind);
     for store in [&ahead, &behind] {
         checkpoint(store, DAY, 1..100);

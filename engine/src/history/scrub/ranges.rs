@@ -42,7 +42,8 @@ pub(super) struct Ranges<'a> {
 impl Ranges<'_> {
     /// Adds the range of every row, even a deleted one, whose value `matches`. This reads the whole keyspace.
     pub(super) fn add_where(&mut self, matches: &dyn Fn(&[u8]) -> bool) -> Result<(), String> {
-        let (tables, faults) = (self.tables(), &self.scrub.store.faults);
+        let tables = self.tables();
+        let faults = &self.scrub.store.faults;
         let read = faults.reading(DOING, || {
             for table in tables {
                 for row in table.scan()? {
@@ -60,7 +61,8 @@ impl Ranges<'_> {
     /// Rewrites tables until none holds an outdated version of a row in the ranges.
     pub(super) fn compact(&self) -> Result<(), String> {
         for _ in 0..PASSES {
-            let (tables, mut affected) = (self.tables(), Vec::new());
+            let tables = self.tables();
+            let mut affected = Vec::new();
             for table in &tables {
                 if !self.replacements(&tables, table.id())?.is_empty() {
                     affected.push(table.id());
@@ -120,7 +122,8 @@ impl Ranges<'_> {
     /// Rewrites a table, unless it has been replaced. The worker must be paused.
     fn rewrite(&self, id: u64) -> Result<(), String> {
         let top = self.make_room()?;
-        let (tree, rows) = (&self.space.tree, self.replacements(&self.tables(), id)?);
+        let tree = &self.space.tree;
+        let rows = self.replacements(&self.tables(), id)?;
         let level = match self.level_of(id).filter(|_| !rows.is_empty()) {
             None => return Ok(()),
             Some(0) => return self.merge(0, 0),
@@ -199,7 +202,8 @@ impl Ranges<'_> {
     }
 
     fn run(&self, strategy: impl CompactionStrategy + 'static) -> Result<(), String> {
-        let (tree, watermark) = (&self.space.tree, self.scrub.watermark());
+        let tree = &self.space.tree;
+        let watermark = self.scrub.watermark();
         self.scrub.write(|| Ok(tree.compact(Arc::new(strategy), watermark)?))
     }
 

@@ -38,7 +38,9 @@ fn fill(
     space: &Keyspace,
     levels: &[(u8, u64)],
 ) -> TestResult<BTreeMap<Vec<u8>, Vec<u8>>> {
-    let (mut rows, noise, mut next) = (BTreeMap::new(), padding(), 0);
+    let mut rows = BTreeMap::new();
+    let noise = padding();
+    let mut next = 0;
     for (level, count) in levels {
         for n in next..next + count {
             let start = if n % 50 == 0 { SECRET } else { b"kept" };
@@ -146,7 +148,8 @@ fn only_the_table_with_an_old_row_is_rewritten() -> TestResult {
         let expected = fill(&start(&store)?, &space, &[(6, 1_000), (5, 200)])?;
         space.tree.compact(Arc::new(PullDown(0, newest)), 0)?;
         let versions = || -> usize {
-            let (version, key) = (space.tree.current_version(), Slice::from(key(row)));
+            let version = space.tree.current_version();
+            let key = Slice::from(key(row));
             let rows =
                 version.iter_tables().flat_map(|table| table.range(key.clone()..=key.clone()));
             rows.flatten().filter(|row| row.value.starts_with(SECRET)).count()

@@ -46,9 +46,11 @@ pub(super) async fn run(shard: &Shard) {
 
 /// The workspaces with an unfinished sweep, and the hash at which a single pass must start to cover them all.
 fn wanted(context: &ShardContext) -> (Wanted, u64) {
-    let (view, state) = (context.view(), context.state.lock());
+    let view = context.view();
+    let state = context.state.lock();
     let names = view.workspaces.keys().chain(state.audiences.0.keys());
-    let (mut wanted, mut from) = (Wanted::new(), u64::MAX);
+    let mut wanted = Wanted::new();
+    let mut from = u64::MAX;
     for name in names.collect::<BTreeSet<_>>() {
         let audiences = view.workspace(name).map(|w| w.audiences.clone());
         let audiences = audiences.unwrap_or_default();
@@ -68,7 +70,8 @@ async fn sweep(shard: &Shard, wanted: Arc<Wanted>, from: u64) -> Result<(), Stri
     // Wait for the decisions made with the earlier definitions, which could otherwise change a record behind the cursor.
     shard.customers.finish_decisions().await;
     commit(shard, &wanted, Some(from)).await?;
-    let (mut next, mut committed) = (Some(from), Instant::now());
+    let mut next = Some(from);
+    let mut committed = Instant::now();
     while let Some(from) = next {
         let view = context.view();
         let is_outdated = |(name, audiences): (&String, &Arc<Audiences>)| {
@@ -78,7 +81,8 @@ async fn sweep(shard: &Shard, wanted: Arc<Wanted>, from: u64) -> Result<(), Stri
         if wanted.iter().any(is_outdated) {
             return Ok(());
         }
-        let (reader, definitions) = (context.clone(), wanted.clone());
+        let reader = context.clone();
+        let definitions = wanted.clone();
         let read = move || records_behind(&reader, &definitions, from).map_err(|e| e.to_string());
         let read = async { context.env.executor.blocking(read).await };
         let (behind, after) = turns::take(shard.runner.turns(), read).await.flatten()?;
@@ -105,7 +109,8 @@ fn records_behind(
     wanted: &Wanted,
     from: u64,
 ) -> Result<(Vec<CustomerKey>, Option<u64>), ReadError> {
-    let (now, mut behind) = (context.env.clock.now(), Vec::new());
+    let now = context.env.clock.now();
+    let mut behind = Vec::new();
     let next = audience::scan_all(context, from, PAGE, &mut |hash, record| {
         let audiences = wanted.get(&record.workspace);
         if let Some(audiences) = audiences.filter(|a| !a.is_current(&record.customer)) {

@@ -58,8 +58,8 @@ mod tests {
         for _ in 0..100 {
             pace.entry(SLOW * 2);
         }
-        let (node, customers): (Arc<InFlight>, Vec<Arc<InFlight>>) =
-            (Arc::default(), (0..=LEAST).map(|_| Arc::default()).collect());
+        let node: Arc<InFlight> = Arc::default();
+        let customers: Vec<Arc<InFlight>> = (0..=LEAST).map(|_| Arc::default()).collect();
         let mut permits: Vec<Permit> = Vec::new();
         for (n, customer) in customers.iter().enumerate() {
             match Permit::take(&node, &in_flight, customer) {

@@ -139,7 +139,8 @@ pub async fn run(
             error => {
                 tracing::warn!(%error, decisions = ids.len(), "the outcome of a proposed entry is unknown");
                 // The entry may still be applied, in which case apply answers its callers.
-                let (pending, why) = (pending.clone(), error.to_string());
+                let pending = pending.clone();
+                let why = error.to_string();
                 tokio::spawn(async move {
                     tokio::time::sleep_until(until).await;
                     pending.late(&ids, &why);
@@ -151,7 +152,8 @@ pub async fn run(
 
 /// Proposes a change to the shard as a whole, and waits until it has been applied or ignored.
 pub(crate) async fn commit(group: &Group, entry: stored::CatalogAt) -> Result<(), String> {
-    let (body, until) = (entry.encode_to_vec(), Instant::now() + limits::DEADLINE);
+    let body = entry.encode_to_vec();
+    let until = Instant::now() + limits::DEADLINE;
     let proposed = group.propose(EntryKind::CatalogAt, body.into(), until);
     proposed.await.map(drop).map_err(|error| error.to_string())
 }

@@ -144,7 +144,8 @@ pub fn take(state: &Shared, until: Instant) -> Result<Option<BTreeMap<Key, u64>>
 fn scan_more(state: &mut ShardState) -> Result<(), Unreadable> {
     let scanned = state.census.scanned;
     let from = scanned.map_or(Bound::Unbounded, Bound::Excluded);
-    let (mut found, mut last) = (Vec::new(), None);
+    let mut found = Vec::new();
+    let mut last = None;
     for (hash, slot) in state.buckets.iter_from(from).take(SCAN) {
         if may_have_findings(slot)
             && let Some(bucket) = slot.open()?

@@ -151,7 +151,8 @@ impl Criteria {
 
     /// Whether an execution that went through these stages, in this order, meets `visited` and `moved`.
     pub fn went(&self, stages: &[String]) -> bool {
-        let (visited, moved) = (&self.wire.visited, &self.wire.moved);
+        let visited = &self.wire.visited;
+        let moved = &self.wire.moved;
         let is_one = |two: &[String]| moved.iter().any(|m| m.from == two[0] && m.to == two[1]);
         (visited.is_empty() || stages.iter().any(|stage| visited.contains(stage)))
             && (moved.is_empty() || stages.windows(2).any(is_one))

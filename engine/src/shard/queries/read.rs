@@ -369,7 +369,8 @@ pub fn by_id(
         // A merge gives an execution a new run number but keeps its ID. The index uses the new
         // number, so search all runs of the journey and instance.
         let hash = customer_hash(&customer.workspace, &customer.customer.key);
-        let (first, last) = ((hash, id.slot, 0), (hash, id.slot, u32::MAX));
+        let first = (hash, id.slot, 0);
+        let last = (hash, id.slot, u32::MAX);
         let mut indexed = ended(replica, first, last, ENDED_OF_SLOT)?.into_iter();
         let found = indexed.find(|e| e.execution.id(&e.workspace) == id);
         return Ok(found.map(|e| e.execution));

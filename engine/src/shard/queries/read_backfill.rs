@@ -46,7 +46,8 @@ pub fn from_history(
 /// # Errors
 /// The entry cannot be read.
 pub fn from_entry(entry: v1::TimelineEntry, backfill: &mut Backfill) -> Result<(), Unreadable> {
-    let (at, occurred) = (Time(entry.at), Time(entry.occurred));
+    let at = Time(entry.at);
+    let occurred = Time(entry.occurred);
     let signal = match entry.cause.and_then(|cause| cause.cause) {
         Some(v1::timeline_entry::cause::Cause::Signal(sent)) => Some(signal_from_stored(sent)?),
         _ => None,

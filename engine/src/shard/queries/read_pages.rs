@@ -60,7 +60,8 @@ impl Pass<'_> {
         taken: &Taken,
         mut visit: impl FnMut(&[u8]) -> Result<(), ReadError>,
     ) -> Result<(), ReadError> {
-        let (indexes, mut last) = (taken.erased_before..=self.applied, None);
+        let indexes = taken.erased_before..=self.applied;
+        let mut last = None;
         let mut once = |position: (u64, u32), decision: &[u8]| -> Result<(), ReadError> {
             if !indexes.contains(&position.0) || Some(position) <= last {
                 return Ok(());
@@ -115,7 +116,9 @@ pub(crate) fn page<T>(
         cursor: paging.and_then(|paging| paging.cursors.get(&shard).copied()),
         ..Default::default()
     };
-    let (mut records, mut types, mut bytes) = (BTreeMap::new(), Vec::new(), 0);
+    let mut records = BTreeMap::new();
+    let mut types = Vec::new();
+    let mut bytes = 0;
     let last_batch = loop {
         let workspace = &request.workspace;
         let mut batch = take_batch(replica, workspace, page.cursor, &mut types);

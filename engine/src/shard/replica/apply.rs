@@ -254,7 +254,8 @@ fn change_customer<'a>(
         let occurrence = Occurrence::of_engagement(engagement, decision.at);
         notes.occurrences.push(occurrence);
     }
-    let (mut in_state, mut in_outcome) = (InOrder::default(), InOrder::default());
+    let mut in_state = InOrder::default();
+    let mut in_outcome = InOrder::default();
     for part in decision.parts.iter().filter(|p| !p.events.is_empty()) {
         let is_quarantined = to
             .quarantined
@@ -365,7 +366,8 @@ fn left(decision: &Decision) -> Option<Arc<Execution>> {
 #[cfg(debug_assertions)]
 fn evolved(before: &CustomerState, decision: &Decision, index: u64) -> CustomerState {
     let mut state = before.clone();
-    let (mut counters, mut notes) = (Tally::default(), Notes::default());
+    let mut counters = Tally::default();
+    let mut notes = Notes::default();
     change_customer(&mut counters, &mut notes, &mut state, decision, None, index);
     state
 }

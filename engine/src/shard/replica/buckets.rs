@@ -95,7 +95,8 @@ fn merge<K: Ord, V>(
     left: impl Iterator<Item = (K, V)>,
     right: impl Iterator<Item = (K, V)>,
 ) -> impl Iterator<Item = (K, V)> {
-    let (mut left, mut right) = (left.peekable(), right.peekable());
+    let mut left = left.peekable();
+    let mut right = right.peekable();
     std::iter::from_fn(move || {
         left.next_if(|(key, _)| right.peek().is_none_or(|(other, _)| key < other))
             .or_else(|| right.next())
@@ -112,9 +113,11 @@ mod tests {
         let mut rng = rand::rngs::StdRng::seed_from_u64(1);
         let seen = |(hash, slot): (&u64, &Slot)| (*hash, slot.bytes());
         for _ in 0..20 {
-            let (mut buckets, mut tree) = (Buckets::default(), BTreeMap::new());
+            let mut buckets = Buckets::default();
+            let mut tree = BTreeMap::new();
             for step in 0..200 {
-                let (hash, slot) = (rng.random_range(0..48), Slot::Evicted(step, None));
+                let hash = rng.random_range(0..48);
+                let slot = Slot::Evicted(step, None);
                 let replace = |old: &mut Slot| std::mem::replace(old, slot.clone());
                 let (found, expected) = match rng.random_range(0..8) {
                     0 => {

@@ -326,7 +326,8 @@ impl Machine for ShardMachine {
         self.state.lock().rest();
         self.pending.shrink();
         self.history.drop_receipt_filter(self.shard);
-        let (history, executor) = (self.history.clone(), self.env.executor.clone());
+        let history = self.history.clone();
+        let executor = self.env.executor.clone();
         // Like any failed write, a failure here stops the node.
         tokio::spawn(async move { executor.blocking(move || history.rest()).await });
     }
@@ -389,7 +390,8 @@ impl Machine for ShardMachine {
             if record.index <= mark.up_to && bad.is_none() {
                 let applied = Decision::decode(&record.bytes).and_then(|decision| {
                     if let Some(step) = decision.erasure() {
-                        let (index, sub) = (record.index, record.sub);
+                        let index = record.index;
+                        let sub = record.sub;
                         tombstone::replace(&mut fresh, index, &decision, step)?;
                         return Ok(Verdict::Applied { index, sub });
                     }

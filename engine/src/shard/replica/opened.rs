@@ -58,7 +58,9 @@ mod tests {
             let customer = Customer::new(Identifier::new("id", "ann").unwrap());
             Arc::new(vec![CustomerState::new("shop".into(), customer, first_index)])
         };
-        let (kept, other, mut opened) = (bucket(1), bucket(2), Opened::default());
+        let kept = bucket(1);
+        let other = bucket(2);
+        let mut opened = Opened::default();
         opened.keep(7, pack(&kept).into(), kept.clone());
         assert_eq!(opened.unpack(7, &pack(&other)).unwrap(), other);
         assert!(Arc::ptr_eq(&opened.take(7, &pack(&kept)).unwrap(), &kept));

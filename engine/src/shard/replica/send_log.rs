@@ -176,7 +176,8 @@ mod tests {
         for (channels, period) in [(1, 0), (1, 10), (1, 1_000), (3, 50), (40, 50)] {
             let mut log = SendLog::default();
             for at in 1..=300_i64 {
-                let (channel, id) = ((at % channels).to_string(), at.cast_unsigned());
+                let channel = (at % channels).to_string();
+                let id = at.cast_unsigned();
                 add(&mut log, &LoggedSend { channel, at, id, period }, Time(at));
             }
             for since in 0..=300 {

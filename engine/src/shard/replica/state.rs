@@ -202,7 +202,8 @@ impl ShardState {
         let Some(Slot::Awake(bucket)) = self.buckets.get(&hash) else {
             return;
         };
-        let (evicted, packed) = (Slot::evicted(bucket), pack(bucket));
+        let evicted = Slot::evicted(bucket);
+        let packed = pack(bucket);
         if index > self.history_up_to {
             self.waiting.evicted(hash, Some(packed.into()));
         }

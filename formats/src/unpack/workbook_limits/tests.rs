@@ -43,7 +43,8 @@ fn styles(count: usize) -> String {
 
 #[test]
 fn a_workbook_is_refused_before_it_becomes_large_in_memory() {
-    let (long, copies) = ("0".repeat(100_000), styles(2_000));
+    let long = "0".repeat(100_000);
+    let copies = styles(2_000);
     let cases = [
         ("X/Styles.xml", "<xf/>".repeat(250_001), "cell styles"),
         (

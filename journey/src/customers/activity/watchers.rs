@@ -73,7 +73,8 @@ impl Watchers {
 
     /// What one signal adds to its customer's [`Activity`].
     pub(crate) fn observe(&self, signal: &Signal, time: Time, level: u32) -> Activity {
-        let (mut activity, has_filters) = (Activity::default(), self.fingerprint(level) != 0);
+        let mut activity = Activity::default();
+        let has_filters = self.fingerprint(level) != 0;
         self.count(&mut activity, &signal.kind, time, has_filters.then_some(signal));
         activity
     }

@@ -174,7 +174,8 @@ impl<'a> Contest<'a> {
 
 /// `Greater` if stage `a` is further on than `b`; `None` if the version lacks one of them.
 fn further(version: &Compiled, a: &str, b: &str) -> Option<Ordering> {
-    let (a, b) = (*version.by_name.get(a)?, *version.by_name.get(b)?);
+    let a = *version.by_name.get(a)?;
+    let b = *version.by_name.get(b)?;
     let leads = |from: usize, to: usize| distances(version, [from])[to].is_some();
     let entered = distances(version, version.entry.iter().map(|rule| rule.stage));
     let by_route = entered[a].zip(entered[b]).map(|(a, b)| a.cmp(&b));

@@ -45,7 +45,8 @@ struct Share {
 
 impl Entry {
     fn applies_to(&self, customer: &Customer) -> bool {
-        let (workspace, name) = (&self.journey.workspace, &self.journey.name);
+        let workspace = &self.journey.workspace;
+        let name = &self.journey.name;
         self.share.is_none_or(|s| {
             is_in_share(workspace, name, s.live_version, &customer.key, s.percent) == s.is_live
         })
@@ -57,7 +58,8 @@ impl Entry {
 
     /// This rule's entry in a customer's `dates`, or a blank entry if there is none.
     fn state(&self, dates: &[ArmedDate]) -> ArmedDate {
-        let (key, schedule) = (self.rule.key, self.schedule);
+        let key = self.rule.key;
+        let schedule = self.schedule;
         let known = dates.iter().find(|date| date.key == key).copied();
         ArmedDate { key, schedule, ..known.unwrap_or_default() }
     }
@@ -186,7 +188,8 @@ impl DateEntries {
     pub fn catch_up(&self, customer: &Customer, dates: &mut Vec<ArmedDate>, position: u64) {
         *dates = self.matched(customer, dates);
         for entry in self.of(customer) {
-            let (base, mut seen) = (&entry.journey.base, position);
+            let base = &entry.journey.base;
+            let mut seen = position;
             if let Some((upgrade, at)) = self.upgraded.filter(|(upgrade, _)| *upgrade > position) {
                 let earlier = base.with_rules(Rules::Earlier);
                 if entry.position > position && entry.position < upgrade {
@@ -211,10 +214,12 @@ impl DateEntries {
             },
             |entry, date| entry.rule.key == date.key,
         ];
-        let (mut left, mut matched) = (dates.to_vec(), Vec::<ArmedDate>::new());
+        let mut left = dates.to_vec();
+        let mut matched = Vec::<ArmedDate>::new();
         for is_same in tests {
             for entry in self.of(customer) {
-                let (key, schedule) = (entry.rule.key, entry.schedule);
+                let key = entry.rule.key;
+                let schedule = entry.schedule;
                 if matched.iter().all(|date| date.key != key)
                     && let Some(index) = left.iter().position(|date| is_same(entry, date))
                 {

@@ -134,7 +134,8 @@ struct Fields<'a> {
 
 impl<'a> Fields<'a> {
     fn of(entries: &'a [(document::Key, Node)]) -> Fields<'a> {
-        let (mut values, mut problems) = (BTreeMap::new(), Vec::new());
+        let mut values = BTreeMap::new();
+        let mut problems = Vec::new();
         for (key, node) in entries {
             let name = short(&key.name);
             let message = if !KEYS.contains(&key.name.as_str()) {

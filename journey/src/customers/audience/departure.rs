@@ -210,7 +210,8 @@ impl Audiences {
         executions: &[Arc<Execution>],
         now: Time,
     ) -> Vec<ExecutionKey> {
-        let (before, mut leaving) = (customer.audiences.clone(), Vec::new());
+        let before = customer.audiences.clone();
+        let mut leaving = Vec::new();
         let mut kept = before.record().departures.clone();
         kept.retain_mut(|departure| {
             if self.settles_at(departure, customer).is_none_or(|due| due > now) {

@@ -33,7 +33,8 @@ impl Audiences {
             if let (Some(saved), Some(next)) = (self.by_key(entry.key), entry.next)
                 && before.get(entry.key).is_none_or(|known| known.next != entry.next)
             {
-                let (name, due) = (&saved.audience.name, next.plus(saved.audience.settle));
+                let name = &saved.audience.name;
+                let due = next.plus(saved.audience.settle);
                 let kind = if entry.member { left(name) } else { joined(name) };
                 entries.extend(catalog.listening(&kind).into_iter().map(|journey| (journey, due)));
             }

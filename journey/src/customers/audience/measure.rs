@@ -250,7 +250,8 @@ impl Measure {
         if self.options.base.zone != jiff::tz::TimeZone::UTC {
             return;
         }
-        let (first, gap) = (earliest.map(|t| self.slot_of(t)), new.gap.map(|t| self.slot_of(t)));
+        let first = earliest.map(|t| self.slot_of(t));
+        let gap = new.gap.map(|t| self.slot_of(t));
         for &(slot, amount) in &old.slots {
             let refilled = new.slots.iter().find(|known| known.0 == slot).map(|known| known.1);
             let may_be_lost = first.is_none_or(|first| slot < first) || Some(slot) <= gap;
@@ -368,7 +369,9 @@ impl Measure {
     fn crossings(&self, slots: &[(i64, i64)], bound: f64, into: &mut Vec<Time>) {
         let is_count = matches!(self.kind, MeasureKind::Count);
         let units = if is_count { 1.0 } else { UNITS };
-        let (mut total, mut magnitude, mut later) = (0_i64, 0_i64, None);
+        let mut total = 0_i64;
+        let mut magnitude = 0_i64;
+        let mut later = None;
         for &(slot, amount) in slots.iter().rev() {
             total = total.saturating_add(amount);
             magnitude = magnitude.saturating_add(amount.saturating_abs());

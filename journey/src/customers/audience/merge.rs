@@ -13,7 +13,8 @@ impl Audiences {
             return;
         }
         let other = self.caught_up_without_history(other, now);
-        let (before, theirs) = (merged.audiences.clone(), other.audiences.record());
+        let before = merged.audiences.clone();
+        let theirs = other.audiences.record();
         self.stamp(merged);
         let record = merged.audiences.edit();
         let known = record.known_since.into_iter().chain(theirs.known_since);

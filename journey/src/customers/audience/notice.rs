@@ -70,7 +70,8 @@ impl Audiences {
             break;
         }
         if signal.is_none() {
-            let (mut dates, mut dropped) = (before.dates().to_vec(), record.dropped);
+            let mut dates = before.dates().to_vec();
+            let mut dropped = record.dropped;
             signal = self.dates.take_due(customer, &mut dates, now, drop_before, &mut dropped);
             let record = customer.audiences.edit();
             (record.dates, record.dropped) = (dates, dropped);

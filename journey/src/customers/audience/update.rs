@@ -172,7 +172,8 @@ impl Audiences {
 
     fn take_definitions(&self, customer: &mut Customer, fill: Fill, now: Time) {
         let record = customer.audiences.edit();
-        let (position, changed_at) = (record.position, record.at);
+        let position = record.position;
+        let changed_at = record.at;
         record.entries.retain(|e| self.by_key(e.key).is_some());
         // A gap is a stretch of missing history. A join that happens only because a gap has aged out must not start a journey
         // (see `cause_of_due`). For a tally that no audience uses any more, the time at which that happens is unknown, so

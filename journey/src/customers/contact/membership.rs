@@ -13,7 +13,8 @@ impl Screen<'_> {
     /// Withdraws a message if the customer is outside an audience named in an `exit: leaves` rule, and pauses it while their
     /// membership is unknown.
     pub(super) fn by_membership(&self, message: &Action) -> Standing {
-        let (options, execution) = (&message.options, self.execution);
+        let options = &message.options;
+        let execution = self.execution;
         // After an exit, only the messages that the exit itself caused get this far, and they must still be sent.
         let ignores_exits = (options.required && options.only_in_stage != Some(true))
             || execution.status == Status::Exited;

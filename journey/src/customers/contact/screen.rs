@@ -313,7 +313,8 @@ fn has_old_address(
 fn has_whole(text: &str, address: &str) -> bool {
     let extends = char::is_alphanumeric;
     text.match_indices(address).any(|(at, _)| {
-        let (before, after) = (&text[..at], &text[at + address.len()..]);
+        let before = &text[..at];
+        let after = &text[at + address.len()..];
         let is_escape = ["\\n", "\\r", "\\t"].iter().any(|e| before.ends_with(e));
         // Only an email address is checked for a prefix, because a template may put a country code before a phone
         // number.

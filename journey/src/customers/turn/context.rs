@@ -110,7 +110,8 @@ impl Context<'_> {
         let Some(record) = self.record else {
             return Ok(None);
         };
-        let (audiences, mut customer) = (self.catalog.audiences(), record.customer.clone());
+        let audiences = self.catalog.audiences();
+        let mut customer = record.customer.clone();
         if record.is_vacant {
             audiences.begin(Arc::make_mut(&mut customer));
         }
@@ -134,7 +135,8 @@ impl Context<'_> {
     }
 
     fn is_behind(&self, record: Record<'_>, input: Input<'_>) -> bool {
-        let (audiences, memberships) = (self.catalog.audiences(), &record.customer.audiences);
+        let audiences = self.catalog.audiences();
+        let memberships = &record.customer.audiences;
         if audiences.is_empty() {
             return !memberships.is_empty();
         }
@@ -197,7 +199,8 @@ impl Context<'_> {
                 if let Some(cap) = cap
                     && self.fetched.is_granted(journey, cap).is_none()
                 {
-                    let (workspace, instance) = (self.workspace, instance.as_deref());
+                    let workspace = self.workspace;
+                    let instance = instance.as_deref();
                     return Err(Need::Place(Box::new(Reservation {
                         execution: ExecutionId::new(workspace, self.key, journey, instance, *run),
                         journey: journey.clone(),

@@ -76,7 +76,8 @@ pub(super) fn set_aside(
         let is_named = live.is_some();
         let share = if is_named && waiting.entry.is_none() { 1 } else { 2 };
         let sizes = || customer.waiting_for(&journey).map(|w| w.signal.size());
-        let (count, bytes) = (sizes().count(), sizes().sum::<usize>() + signal.size());
+        let count = sizes().count();
+        let bytes = sizes().sum::<usize>() + signal.size();
         let fits = count == 0
             || (count < limits::WAITING_SIGNALS / share && bytes <= limits::WAITING_BYTES / share);
         planned.retain(|part| match part {
@@ -140,7 +141,8 @@ fn waiting(
     signal: &Signal,
     planned: &[PlanPart],
 ) -> Option<Waiting> {
-    let (catalog, customer) = (context.catalog, &changes.customer);
+    let catalog = context.catalog;
+    let customer = &changes.customer;
     let Moment { at, occurred, .. } = changes.moment;
     let (_, live) = catalog.entering(journey, context.key)?;
     let parts = || planned.iter().filter(|part| part.journey() == journey);
@@ -243,7 +245,8 @@ fn plan(
     waiting: &Waiting,
     step: &Taken,
 ) -> Vec<PlanPart> {
-    let (journey, at) = (&waiting.journey, context.moment.at);
+    let journey = &waiting.journey;
+    let at = context.moment.at;
     let signal = Signal { time: Some(waiting.occurred()), ..waiting.signal.clone() };
     let is_full = |journey: &str, cap: &_| context.fetched.is_full(journey, cap);
     let mut planned = plan_journey(context.catalog, customer, journey, &signal, at, &is_full);
@@ -282,7 +285,8 @@ fn objection(
     customer: &Customer,
     waiting: &Waiting,
 ) -> Option<&'static str> {
-    let (now, signal) = (context.moment.at, &waiting.signal);
+    let now = context.moment.at;
+    let signal = &waiting.signal;
     let is_undone =
         |(audience, joined)| customer.audiences.is_member(Key::of(audience), now) != joined;
     let mut later = customer.waiting_for(&waiting.journey).filter(|w| w.at >= waiting.at);

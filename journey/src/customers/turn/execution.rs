@@ -104,7 +104,8 @@ pub(super) fn prepare(
     if let Some(migration) = input.migration()
         && unsettled(run).is_some_and(|e| !migration.selects(context.workspace, e))
     {
-        let (from, share) = (migration.from, migration.share);
+        let from = migration.from;
+        let share = migration.share;
         return refused(if version == from {
             format!("the customer is not in the {share}% share")
         } else {

@@ -122,7 +122,8 @@ impl<'a> Delivery<'a> {
 
     /// The signal without the identifiers that linking drops, and the notes about linking for its receipt.
     pub(super) fn cleaned(self, catalog: &dyn Catalog) -> (Cow<'a, Signal>, Vec<String>) {
-        let (mut signal, mut notes) = (Cow::Borrowed(self.signal), Vec::new());
+        let mut signal = Cow::Borrowed(self.signal);
+        let mut notes = Vec::new();
         if let Some((conflicts, settings)) = self.conflicts.zip(catalog.identity())
             && signal.identifiers.len() > 1
         {

@@ -46,7 +46,8 @@ impl Queue<'_> {
         if !self.is_open() {
             return None;
         }
-        let (catalog, customer) = (self.catalog, self.customer);
+        let catalog = self.catalog;
+        let customer = self.customer;
         let queue = Vec::from_iter(customer.waiting_for(self.journey));
         let mut step = Taken { journey: self.journey.to_owned(), ..Taken::default() };
         if catalog.state(self.journey) == JourneyState::Dropped {

@@ -37,7 +37,8 @@ impl DecisionBuilder<'_> {
 
     /// Sets the facts that arrived within `lookback` before the entry, unless the entry signal has a newer value.
     pub(super) fn take_early(&mut self, signal: &Signal) {
-        let (compiled, customer) = (self.compiled, self.customer);
+        let compiled = self.compiled;
+        let customer = self.customer;
         let instance = self.state.instance.clone();
         let brought: Vec<String> =
             facts_of(signal, compiled.facts.paths.iter()).map(|(path, _)| path).collect();
@@ -49,7 +50,8 @@ impl DecisionBuilder<'_> {
                 && wanted.contains(&early.path)
                 && self.room(&early.path, &early.value, known).is_ok()
             {
-                let (path, value) = (early.path.clone(), early.value.clone());
+                let path = early.path.clone();
+                let value = early.value.clone();
                 self.set_fact_of(path, value, Some(early.occurred));
             }
         }

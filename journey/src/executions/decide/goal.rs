@@ -33,7 +33,8 @@ impl DecisionBuilder<'_> {
 
     /// Counts a success in each experiment whose goal is `stage`, or a conversion if `stage` is `None`.
     pub(super) fn credit_reaching(&mut self, stage: Option<&str>) {
-        let (occurred, has_start) = (self.occurred, self.has(Feature::Corrections));
+        let occurred = self.occurred;
+        let has_start = self.has(Feature::Corrections);
         self.credit(|target| {
             target.is_met_by(stage, occurred)
                 && (!has_start || occurred >= counts_from(target.from))

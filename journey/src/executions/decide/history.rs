@@ -119,7 +119,8 @@ impl DecisionBuilder<'_> {
         let first = self.events.first().map_or(u64::MAX, |event| event.number);
         let mut results = 0;
         while let Some(owed) = self.state.owed.iter().find(|o| o.number >= first) {
-            let (action, reason) = (owed.number, HISTORY_IMPORT.to_owned());
+            let action = owed.number;
+            let reason = HISTORY_IMPORT.to_owned();
             // Stop reacting to results at the limit, or a journey that repeats an action until it succeeds would loop
             // forever.
             if owed.action.awaited.is_none() || results >= limits::MOVES_IN_A_ROW {

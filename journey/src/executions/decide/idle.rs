@@ -57,7 +57,8 @@ impl<'a> DecisionBuilder<'a> {
         let Some((_, period)) = way.idle() else {
             return;
         };
-        let (place, visit) = (&way.place, self.state.visit.number);
+        let place = &way.place;
+        let visit = self.state.visit.number;
         self.emit(notes::activity(place, visit, time));
         let running = self.state.timers.iter().find(|t| t.place == *place);
         let round = running.map_or(1, |timer| timer.round).saturating_add(1);
@@ -93,7 +94,8 @@ impl<'a> DecisionBuilder<'a> {
     /// For a timer that imported history left overdue, the time of the last signal before the customer was first idle
     /// for a whole period.
     fn active_until(&self, way: &Transition) -> Option<Time> {
-        let (mut due, mut latest) = (overdue_since(&self.state, way)?, None);
+        let mut due = overdue_since(&self.state, way)?;
+        let mut latest = None;
         let (_, period) = way.idle()?;
         for &time in self.customer.activity.times.get(&way.place)? {
             if time >= due {
@@ -121,7 +123,8 @@ impl<'a> DecisionBuilder<'a> {
         let times = times.copied().chain(self.last_active(way).possible);
         let next = times.filter(|time| *time >= timer.due).min();
         if next > Some(until) {
-            let (due, round) = (until.plus(Span(1)), timer.round.saturating_add(1));
+            let due = until.plus(Span(1));
+            let round = timer.round.saturating_add(1);
             self.arm(timer.visit, timer.kind, &way.place, due, round);
         } else {
             self.restart_if_later(way, next);

@@ -47,7 +47,8 @@ impl Cause<'_> {
 impl DecisionBuilder<'_> {
     /// Records an incident, unless it repeats the unresolved one.
     pub(crate) fn incident(&mut self, place: impl ToString, message: String) {
-        let (place, open) = (place.to_string(), self.state.incident.as_ref());
+        let place = place.to_string();
+        let open = self.state.incident.as_ref();
         if !open.is_some_and(|i| i.place == place && i.message == message) {
             self.emit(EventKind::Incident { place, message, action: None });
         }

@@ -303,7 +303,8 @@ impl DecisionBuilder<'_> {
     }
 
     fn arm_at(&mut self, way: &Transition, expression: &Expression, signal: Option<&Signal>) {
-        let (place, base) = (&way.place, &self.compiled.base);
+        let place = &way.place;
+        let base = &self.compiled.base;
         let due = way.date(expression, base, &self.scope(signal));
         if let Ok(Some(due)) = self.due_or_incident(place, &expression.source, due)
             && !way.skips(due, self.at)
@@ -453,7 +454,8 @@ impl<'a> DecisionBuilder<'a> {
     /// Whether a fired trigger is still waiting for its `when`. Conditions are then evaluated even if nothing has changed,
     /// because earlier releases could miss a condition becoming true.
     pub(super) fn is_left_behind(&self) -> bool {
-        let (base, scope) = (&self.compiled.base, self.scope(None));
+        let base = &self.compiled.base;
+        let scope = self.scope(None);
         self.stage().is_some_and(|stage| awaits_condition(stage, &self.state, base, &scope))
     }
 

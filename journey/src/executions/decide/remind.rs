@@ -109,7 +109,8 @@ impl DecisionBuilder<'_> {
         schedule: Option<&Schedule>,
         replacement: Option<(Time, u32)>,
     ) {
-        let (visit, place) = (self.state.visit.number, &reminder.place);
+        let visit = self.state.visit.number;
+        let place = &reminder.place;
         // Use the real time even while importing history, because only rounds that are still in the future can be sent.
         let now = self.replay.map_or(self.at, |replay| replay.now);
         let mut timers = self.state.timers.iter();

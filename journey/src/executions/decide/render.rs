@@ -113,7 +113,8 @@ impl DecisionBuilder<'_> {
         action: &Action,
         signal: Option<&Signal>,
     ) -> Result<event::Action, Miss> {
-        let (base, scope) = (&self.compiled.base, self.scope(signal));
+        let base = &self.compiled.base;
+        let scope = self.scope(signal);
         let (to, body) = if self.replay.is_some() {
             // Actions are skipped during a history import, so no body is needed and a missing value is not an incident.
             let to = action.to.as_ref().and_then(|to| to.render(base, &scope).ok());

@@ -61,12 +61,14 @@ impl<'a> DecisionBuilder<'a> {
     /// Stops deadlines that are computed from data, and that the wrong clock fired early, from firing again unless
     /// their dates change.
     fn pin_fired_deadlines(&self, patterns: &mut Patterns) {
-        let (state, began) = (&self.state, self.state.visit.began.at);
+        let state = &self.state;
+        let began = self.state.visit.began.at;
         let of_stage = self.stage().into_iter().flat_map(|stage| &stage.deadlines);
         let of_stage = of_stage.map(|deadline| (deadline, true));
         let of_journey = self.compiled.deadlines.iter().map(|d| (d, false));
         for (deadline, is_of_stage) in of_stage.chain(of_journey) {
-            let (place, after) = (&deadline.place, &deadline.after);
+            let place = &deadline.place;
+            let after = &deadline.after;
             if after.expression().is_none() || state.timers.iter().any(|t| t.place == *place) {
                 continue;
             }
@@ -90,19 +92,22 @@ impl<'a> DecisionBuilder<'a> {
     /// that a migration preserved for it (see [`pins`]).
     fn repaired_due(&self, timer: &Timer, patterns: &mut Patterns) -> Option<Time> {
         let (wait, start) = self.wait_of(timer)?;
-        let (now, pin) = (self.at, patterns.get_mut(&pinned_key(&timer.place)));
+        let now = self.at;
+        let pin = patterns.get_mut(&pinned_key(&timer.place));
         if timer.kind == TimerKind::Repeat {
             if let Some(pin) = pin {
                 *pin = pins::pin(start.min(now), None);
             }
-            let (base, scope) = (&self.compiled.base, self.scope(None));
+            let base = &self.compiled.base;
+            let scope = self.scope(None);
             return wait.next_in_rhythm(start.min(now), (now, now), base, &scope).ok();
         }
         if start <= now {
             return None;
         }
         let due_from = |start| wait.due(start, &self.compiled.base, &self.scope(None)).ok();
-        let (wrong, right) = (due_from(start)?, due_from(now)?);
+        let wrong = due_from(start)?;
+        let right = due_from(now)?;
         // A migration may have kept a due time that differs from the definition's. Preserve that offset.
         let due = right.plus(timer.due.since(wrong));
         if let Some(pin) = pin.filter(|_| wrong != right) {
@@ -113,7 +118,9 @@ impl<'a> DecisionBuilder<'a> {
 
     /// A timer's definition, and the time from which it is counted; `None` if it only depends on a date.
     pub(super) fn wait_of(&self, timer: &Timer) -> Option<(&'a Wait, Time)> {
-        let (compiled, stage, place) = (self.compiled, self.stage()?, &timer.place);
+        let compiled = self.compiled;
+        let stage = self.stage()?;
+        let place = &timer.place;
         let began = self.state.visit.began.at;
         let deadline = |all: &'a [Deadline]| all.iter().find(|d| d.place == *place);
         Some(match timer.kind {

@@ -72,7 +72,8 @@ impl DecisionBuilder<'_> {
             let mut waiting = Box::new(signal.clone());
             waiting.trace = signal.trace.filter(|_| self.has(Feature::TraceContext));
             self.emit(EventKind::SignalWaits(waiting));
-            let (compiled, kind) = (self.compiled, &signal.kind);
+            let compiled = self.compiled;
+            let kind = &signal.kind;
             if signal.time.is_none()
                 && self.has(Feature::LateEntries)
                 && matches!(compiled.reentry, Reentry::AfterExit { .. })

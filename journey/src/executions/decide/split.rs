@@ -12,7 +12,8 @@ impl DecisionBuilder<'_> {
     /// Assigns the customer to a group and moves to that group's stage. Splits cannot form a loop, so the recursion through `go`
     /// terminates.
     pub(super) fn pass_split(&mut self, split: &Split, signal: Option<&Signal>) {
-        let (compiled, customer) = (self.compiled, self.customer);
+        let compiled = self.compiled;
+        let customer = self.customer;
         let stored = customer.assignment(&compiled.name, &split.name);
         let mut decided = self.events.iter().rev();
         let just_now = decided.find_map(|event| match &event.what {
@@ -22,7 +23,8 @@ impl DecisionBuilder<'_> {
         let known = just_now.or(stored.map(|stored| &stored.group));
         let kept = split.open_groups().find(|group| Some(&group.name) == known);
         let drawn = || {
-            let (workspace, journey) = (&compiled.workspace, &compiled.name);
+            let workspace = &compiled.workspace;
+            let journey = &compiled.name;
             split.group_for(draw(workspace, journey, &split.name, &customer.key))
         };
         let Some(group) = kept.or_else(drawn) else {

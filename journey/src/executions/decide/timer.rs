@@ -127,7 +127,8 @@ impl DecisionBuilder<'_> {
         }
         // A history import skips all actions, so count the rounds up to `until` without firing each one.
         let until = self.replay.map_or(self.at, |replay| replay.until.max(self.at));
-        let (mut round, mut last) = (timer.round, timer.due);
+        let mut round = timer.round;
+        let mut last = timer.due;
         while repeat.at_most.is_none_or(|most| round < most) {
             let counts = repeat.at_most.is_some() && round - timer.round < limits::HISTORY_ROUNDS;
             let from = if counts { self.at } else { until };

@@ -178,13 +178,16 @@ impl Backfill {
 
     /// The customer's last activity for the new `idle` trigger at `place`.
     fn last_active(&self, place: &str, state: &Execution) -> Option<Time> {
-        let (way, instance) = (transition_at(&self.new, place)?, state.instance.as_deref());
+        let way = transition_at(&self.new, place)?;
+        let instance = state.instance.as_deref();
         let last = self.customer.activity.last_active(&self.new, way, instance);
         if self.has_gaps { last.possible } else { last.certain }
     }
 
     fn replay(&mut self, signal: &Signal, at: Time) {
-        let (old, new, customer) = (&self.old, &self.new, &self.customer);
+        let old = &self.old;
+        let new = &self.new;
+        let customer = &self.customer;
         let triggers = if self.visit.1 { &self.rebuilt[..] } else { &[] };
         self.scratch = self.scratch.take().map(|scratch| {
             match instance_of(old, customer, signal, at) {

@@ -212,7 +212,8 @@ fn pair<'t, T>(
     }
     let old_left = (0..old.len()).filter(|o| !taken[*o] && before[*o].group.is_none());
     let new_left = (0..new.len()).filter(|n| found[*n].is_none() && after[*n].group.is_none());
-    let (old_left, new_left): (Vec<usize>, Vec<usize>) = (old_left.collect(), new_left.collect());
+    let old_left: Vec<usize> = old_left.collect();
+    let new_left: Vec<usize> = new_left.collect();
     if let ([o], [n]) = (&old_left[..], &new_left[..]) {
         found[*n] = Some(*o);
     }

@@ -8,7 +8,8 @@ use std::fmt::Write;
 
 impl Asking<'_> {
     pub(super) fn stay(&self, transition: &Transition, waits_for: Vec<Waiting>) -> Way {
-        let (place, stage) = (&transition.place, self.state.visit.stage.clone());
+        let place = &transition.place;
+        let stage = self.state.visit.stage.clone();
         let is_done = !matches!(transition.trigger, Trigger::Any(_)) && self.state.has_acted(place);
         let mut way = if is_done {
             let text = "act and stay: already done in this visit".to_owned();

@@ -43,7 +43,8 @@ impl Part {
 
     /// Whether both parts have the same non-empty value in this field.
     pub(super) fn agrees(&self, other: &Part, field: usize) -> bool {
-        let (one, other) = (self.fields.get(field), other.fields.get(field));
+        let one = self.fields.get(field);
+        let other = other.fields.get(field);
         one == other && one.is_some_and(|f| !f.value.is_empty())
     }
 
@@ -417,7 +418,8 @@ fn business_hours(wait: Option<&Wait>) -> Field {
         return plain(String::new());
     };
     let BusinessHours { from, to, weekdays, holidays, zone: _ } = open;
-    let (from, to) = (from.strftime("%H:%M"), to.strftime("%H:%M"));
+    let from = from.strftime("%H:%M");
+    let to = to.strftime("%H:%M");
     let days = WEEKDAYS.into_iter().zip(*weekdays);
     let days = Vec::from_iter(days.filter_map(|(day, is_open)| is_open.then_some(day))).join("/");
     let holidays = Vec::from_iter(holidays.iter().map(ToString::to_string));

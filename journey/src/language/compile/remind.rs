@@ -116,7 +116,9 @@ impl Builder<'_> {
             None => None,
         };
         let number = |count: &Option<Count>| i64::from(count.as_ref().map_or(0, |c| c.number));
-        let (months, weeks, days) = (number(&map.months), number(&map.weeks), number(&map.days));
+        let months = number(&map.months);
+        let weeks = number(&map.weeks);
+        let days = number(&map.days);
         let calendar = jiff::Span::new()
             .try_months(months)
             .and_then(|span| span.try_weeks(weeks))

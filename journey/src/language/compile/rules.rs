@@ -19,7 +19,8 @@ impl Builder<'_> {
             .map(|(i, rule)| {
                 let audiences = (rule.joins.as_ref(), rule.leaves.as_ref());
                 let on = self.triggers(rule.on.as_ref(), audiences, &rule.place);
-                let (where_, when) = (self.test(rule.where_.as_ref()), self.test(rule.when.as_ref()));
+                let where_ = self.test(rule.where_.as_ref());
+                let when = self.test(rule.when.as_ref());
                 if on.is_empty() && rule.when.is_none() {
                     self.problems.coded(Code::MissingKey("on joins leaves when")).error(&rule.place, "an exit rule needs `on`, `joins`, `leaves` or `when`; without them it would end every execution");
                 }
@@ -42,8 +43,8 @@ impl Builder<'_> {
         let Some(goal) = &journey.goal else {
             return Some(None);
         };
-        let (stage, within) =
-            (self.stage_named(&goal.stage), self.optional_wait(goal.within.as_ref()));
+        let stage = self.stage_named(&goal.stage);
+        let within = self.optional_wait(goal.within.as_ref());
         Some(Some(Goal { stage: stage?, within: within? }))
     }
 

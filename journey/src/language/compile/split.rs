@@ -79,7 +79,9 @@ impl Builder<'_> {
     fn check_groups(&mut self, split: &definition::Split) {
         let groups = &split.groups;
         if !GROUPS.contains(&groups.len()) {
-            let (fewest, most, found) = (GROUPS.start(), GROUPS.end(), groups.len());
+            let fewest = GROUPS.start();
+            let most = GROUPS.end();
+            let found = groups.len();
             let message = format!("a split needs {fewest} to {most} groups, found {found}");
             self.problems.error(&split.place, message);
             return;

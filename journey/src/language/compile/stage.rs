@@ -112,9 +112,11 @@ impl Builder<'_> {
             Some(to) => self.stage_named(to).map(Some),
             None => self.stay(way).then_some(None),
         };
-        let (trigger, skips_past) = (self.trigger(way), self.skips_past(way));
+        let trigger = self.trigger(way);
+        let skips_past = self.skips_past(way);
         let date_options = self.date_options(way);
-        let (where_, when) = (self.test(way.where_.as_ref()), self.test(way.when.as_ref()));
+        let where_ = self.test(way.where_.as_ref());
+        let when = self.test(way.when.as_ref());
         let keep: Vec<_> = way
             .keep
             .as_ref()

@@ -21,7 +21,9 @@ impl Builder<'_> {
         }
         let what = "signal types in one pattern";
         self.at_most(written.len(), MAX_LISTED, what, place);
-        let (mut kinds, mut filters, mut bare) = (Vec::new(), Vec::new(), Vec::new());
+        let mut kinds = Vec::new();
+        let mut filters = Vec::new();
+        let mut bare = Vec::new();
         for step in written {
             match step {
                 Shorthand::Short(kind) => {

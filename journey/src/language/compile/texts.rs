@@ -104,7 +104,8 @@ impl Builder<'_> {
     }
 
     pub(super) fn template(&mut self, prose: &Prose) -> Option<Template> {
-        let (syntax, has_tags) = (self.known.syntax, has_tags(&prose.text));
+        let syntax = self.known.syntax;
+        let has_tags = has_tags(&prose.text);
         if has_tags && syntax == Syntax::Placeholders {
             self.texts.has_literal_tags = true;
             self.problems.warning(&prose.place, "the text is not read as Liquid, because this file was first published without it", "any edit to the file turns Liquid on, so first put tags for the receiver in `{% raw %}`");

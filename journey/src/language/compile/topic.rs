@@ -64,10 +64,8 @@ impl Builder<'_> {
             self.use_topic(&name, at);
             options.topic = Some(name).filter(|_| !is_exempt);
         } else {
-            let (what, help) = (
-                "`topic` is not a valid topic name",
-                "write a fixed name in lower case, such as promotions",
-            );
+            let what = "`topic` is not a valid topic name";
+            let help = "write a fixed name in lower case, such as promotions";
             // Earlier releases ignored this key in an email, and their published versions must still compile.
             if is_email && policy.is_none() {
                 self.problems.warning(at, what, help);

@@ -71,7 +71,8 @@ impl Builder<'_> {
 
     /// Reads the `zone` and `weekdays` beside a transition's `at`.
     pub(super) fn date_options(&mut self, way: &Transition) -> Option<DateOptions> {
-        let (zone, weekdays) = (way.zone.as_ref(), way.weekdays.as_ref());
+        let zone = way.zone.as_ref();
+        let weekdays = way.weekdays.as_ref();
         if zone.is_none() && weekdays.is_none() {
             return None;
         }

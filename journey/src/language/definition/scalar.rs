@@ -357,7 +357,8 @@ impl<S: JsonSchema, F: JsonSchema> JsonSchema for Shorthand<S, F> {
     }
 
     fn json_schema(generator: &mut SchemaGenerator) -> Schema {
-        let (short, full) = (generator.subschema_for::<S>(), generator.subschema_for::<F>());
+        let short = generator.subschema_for::<S>();
+        let full = generator.subschema_for::<F>();
         json_schema!({ "anyOf": [short, full] })
     }
 }

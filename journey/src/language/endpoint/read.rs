@@ -137,7 +137,8 @@ pub(super) fn definition(source: &str) -> Result<Definition, String> {
     ];
     let fields = Fields::read(&root, &keys)?;
     let auth = fields.get("auth").map(auth::read).transpose()?;
-    let (mut headers, mut query) = (Vec::new(), Vec::new());
+    let mut headers = Vec::new();
+    let mut query = Vec::new();
     for (name, node) in fields.entries("headers")? {
         check_header(name, auth.as_ref()).map_err(|why| at(node, why))?;
         headers.push((name.to_ascii_lowercase(), constant(node)?));

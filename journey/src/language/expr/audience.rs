@@ -42,7 +42,8 @@ pub(super) fn rewrite_arguments<'a>(
     }
     let bytes = source.as_bytes();
     let mut quoted = String::new();
-    let (mut copied, mut at) = (0, 0);
+    let mut copied = 0;
+    let mut at = 0;
     while at < bytes.len() {
         if matches!(bytes[at], b'"' | b'\'') {
             at = after_text(bytes, at);
@@ -73,7 +74,10 @@ pub(super) fn rewrite_arguments<'a>(
 /// Splits the text after an opening parenthesis into arguments, and returns the offset of the closing one.
 pub(super) fn arguments(inside: &str) -> Option<(Vec<&str>, usize)> {
     let bytes = inside.as_bytes();
-    let (mut found, mut start, mut at, mut depth) = (Vec::new(), 0, 0, 0_usize);
+    let mut found = Vec::new();
+    let mut start = 0;
+    let mut at = 0;
+    let mut depth = 0_usize;
     loop {
         match *bytes.get(at)? {
             b'"' | b'\'' => {
@@ -332,7 +336,8 @@ impl Expression {
 
     /// The numeric literals in the expression.
     pub(crate) fn numbers(&self) -> Vec<f64> {
-        let (mut numbers, mut pending) = (Vec::new(), vec![&self.node]);
+        let mut numbers = Vec::new();
+        let mut pending = vec![&self.node];
         while let Some(node) = pending.pop() {
             match node {
                 Node::Literal(Value::Int(number)) => numbers.push(*number as f64),
@@ -400,7 +405,8 @@ impl Expression {
     /// The times at which an audience's condition may change without new data, for example when a
     /// signal ages out of a `count`.
     pub(crate) fn turning_points(&self, base: &Base, scope: &Scope<'_>) -> Vec<Time> {
-        let (memberships, mut times) = (&scope.customer.audiences, Vec::new());
+        let memberships = &scope.customer.audiences;
+        let mut times = Vec::new();
         if self.measures().is_empty() && !self.uses("now") {
             return times;
         }

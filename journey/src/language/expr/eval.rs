@@ -149,7 +149,8 @@ impl<'a> Eval<'a> {
                 }
             }
             Node::Binary(Op::Add, sides) if lenient::is_data(node) => {
-                let (left, right) = (self.amount(&sides[0])?, self.amount(&sides[1])?);
+                let left = self.amount(&sides[0])?;
+                let right = self.amount(&sides[1])?;
                 match reading::number(&left).zip(reading::number(&right)) {
                     Some((left, right)) => self.binary(Op::Add, &left, &right).map(Cow::Owned),
                     // Otherwise "10" + "20" + "" would be read as 1020.

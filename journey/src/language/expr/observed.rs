@@ -92,7 +92,8 @@ impl Observer<'_> {
         let Scope { customer, now, .. } = *self.scope;
         let has_failed =
             matches!(subject, Node::Measure(m) if m.has_failed(&customer.audiences, now));
-        let (actual, other) = (self.value(subject).filter(|_| !has_failed), self.value(other));
+        let actual = self.value(subject).filter(|_| !has_failed);
+        let other = self.value(other);
         // Quote a string that is compared with another type. Otherwise `"5" == 5` would be
         // explained as "is 5, expected 5".
         let is_text = |value: &Option<Value>| matches!(value, Some(Value::String(_)));

@@ -29,7 +29,8 @@ pub(super) struct Pattern {
 impl Pattern {
     /// Compiles an RE2 pattern, or says what is wrong with it.
     pub fn compile(pattern: &str) -> Result<Pattern, String> {
-        let (translated, written) = (translate(pattern), build(pattern, MAX_NESTING)?);
+        let translated = translate(pattern);
+        let written = build(pattern, MAX_NESTING)?;
         let needs_translation = written.is_err();
         let regex = match written {
             Ok(regex) if translated == pattern => regex,

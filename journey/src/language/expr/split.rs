@@ -53,7 +53,8 @@ struct Mark {
 fn marks(source: &str) -> Vec<Mark> {
     let bytes = source.as_bytes();
     let mut marks = Vec::new();
-    let (mut i, mut depth) = (0, 0usize);
+    let mut i = 0;
+    let mut depth = 0usize;
     while i < bytes.len() {
         match bytes[i] {
             b'"' | b'\'' => {

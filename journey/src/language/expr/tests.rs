@@ -106,7 +106,9 @@ fn execution() -> Execution {
 
 /// Formats the result as JSON, `unknown: paths` or `error: text`.
 fn answer(source: &str) -> String {
-    let (customer, signal, execution) = (customer(), signal(), execution());
+    let customer = customer();
+    let signal = signal();
+    let execution = execution();
     let scope = Scope {
         signal: Some(&signal),
         customer: &customer,
@@ -356,7 +358,9 @@ fn invalid_expressions_are_refused() {
 
 #[test]
 fn a_condition_is_shown_in_its_parts() {
-    let (customer, signal, execution) = (customer(), signal(), execution());
+    let customer = customer();
+    let signal = signal();
+    let execution = execution();
     let scope = Scope {
         signal: Some(&signal),
         customer: &customer,

@@ -142,7 +142,9 @@ fn fails_on_null(expression: &Expression, base: &Base, scope: &Scope<'_>) -> boo
 fn split_at_pipes(source: &str) -> Vec<&str> {
     let bytes = source.as_bytes();
     let mut parts = Vec::new();
-    let (mut start, mut i, mut quote) = (0, 0, None);
+    let mut start = 0;
+    let mut i = 0;
+    let mut quote = None;
     while i < bytes.len() {
         match (quote, bytes[i]) {
             (Some(_), b'\\') => i += 1,

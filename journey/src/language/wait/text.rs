@@ -98,10 +98,8 @@ pub fn length(text: &str) -> Result<Span, String> {
         if decimals.contains('.') {
             return Err(refuse("a number has two decimal points"));
         }
-        let (too_long, too_fine) = (
-            || refuse("it is longer than a thousand years"),
-            || refuse("it is finer than a microsecond"),
-        );
+        let too_long = || refuse("it is longer than a thousand years");
+        let too_fine = || refuse("it is finer than a microsecond");
         let read = |digits: &str| match digits {
             "" => Some(0),
             digits => digits.parse::<i128>().ok(),

@@ -51,7 +51,8 @@ impl Sample {
     /// This group's mean minus the baseline's. The interval is widened for the split's number of `comparisons`
     /// (Bonferroni correction). Returns `None` while there is no variance to base it on.
     pub fn difference(&self, baseline: &Sample, comparisons: usize) -> Option<Difference> {
-        let (own, base) = (self.variance()?, baseline.variance()?);
+        let own = self.variance()?;
+        let base = baseline.variance()?;
         let v = own / self.customers as f64 + base / baseline.customers as f64;
         let t = RELATIVE_MIXTURE_VARIANCE * f64::midpoint(own, base);
         let radius = radius(v, t, ALPHA / comparisons as f64);

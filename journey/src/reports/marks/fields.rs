@@ -105,7 +105,8 @@ impl<'de> Visitor<'de> for Level<'_> {
 
     fn visit_map<A: MapAccess<'de>>(mut self, mut map: A) -> Result<(), A::Error> {
         self.write(&"");
-        let (fields, parent) = (self.fields, self.path);
+        let fields = self.fields;
+        let parent = self.path;
         while let Some(path) = map.next_key_seed(Key { fields, parent })? {
             if path.is_none() {
                 map.next_value::<IgnoredAny>()?;

@@ -76,7 +76,8 @@ enum Kind {
 impl Occurrence {
     /// The first open or click of an email.
     pub fn of_engagement(engagement: &Engagement, at: Time) -> Occurrence {
-        let (opened, clicked) = (engagement.opened, engagement.clicked);
+        let opened = engagement.opened;
+        let clicked = engagement.clicked;
         Occurrence {
             journey: engagement.journey.clone(),
             at,

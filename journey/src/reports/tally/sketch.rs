@@ -120,7 +120,8 @@ mod tests {
     #[test]
     fn quantiles_agree_with_the_simulator() {
         for count in [0, 1, 2, 3, 10, 11] {
-            let (mut sketch, mut exact) = (Sketch::default(), Durations::default());
+            let mut sketch = Sketch::default();
+            let mut exact = Durations::default();
             // The sketch is exact below 512 µs, where each value has its own bucket.
             for micros in 1..=count {
                 sketch.add(micros * 40);
@@ -136,7 +137,9 @@ mod tests {
 
     #[test]
     fn merged_sketches_equal_one_sketch_of_all_values() {
-        let (mut a, mut b, mut both) = (Sketch::default(), Sketch::default(), Sketch::default());
+        let mut a = Sketch::default();
+        let mut b = Sketch::default();
+        let mut both = Sketch::default();
         for i in -3..500 {
             if i % 2 == 0 { &mut a } else { &mut b }.add(i * 1000);
             both.add(i * 1000);

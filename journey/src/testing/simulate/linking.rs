@@ -55,7 +55,8 @@ impl Simulation<'_> {
     /// One of them does not exist, or they do not fit into one record.
     pub fn merge(&mut self, from: &Identifier, into: &Identifier) -> Result<(), String> {
         self.reach(None);
-        let (theirs, ours) = (self.existing(from)?, self.existing(into)?);
+        let theirs = self.existing(from)?;
+        let ours = self.existing(into)?;
         if ours.key == theirs.key {
             return Ok(());
         }
@@ -113,7 +114,8 @@ impl Simulation<'_> {
             }
         }
         *customer = self.with_activity(customer);
-        let (audiences, now) = (self.audiences(), self.now());
+        let audiences = self.audiences();
+        let now = self.now();
         let mut fill =
             audiences.refill(customer, now, |measure| types.contains(&measure.signal_type));
         self.collect(customer, &mut fill);
@@ -155,7 +157,8 @@ impl Simulation<'_> {
             let Some(settings) = self.identity().filter(|_| other != key) else {
                 continue;
             };
-            let (ours, theirs) = (self.record(&key), self.record(&other));
+            let ours = self.record(&key);
+            let theirs = self.record(&other);
             if let Some(reason) = settings.conflict(&ours, &theirs, &route.identifiers, connecting)
             {
                 conflicts.push(Conflict {

@@ -196,7 +196,9 @@ impl Simulation<'_> {
     }
 
     fn next_delivery(&self, key: &Identifier) -> Option<Delivery> {
-        let (record, outbox, now) = (self.customers.get(key)?, self.outbox.as_ref()?, self.now());
+        let record = self.customers.get(key)?;
+        let outbox = self.outbox.as_ref()?;
+        let now = self.now();
         for execution in record.all() {
             let screen = Screen {
                 catalog: &self.journeys,

@@ -35,7 +35,8 @@ impl Simulation<'_> {
             else {
                 continue;
             };
-            let (key, mut before) = (Key::of(after), self.store(after));
+            let key = Key::of(after);
+            let mut before = self.store(after);
             for event in &part.events {
                 if let Some(watcher) = &mut self.watcher {
                     watcher(Happened { key: &key, before: before.as_deref(), event, input });

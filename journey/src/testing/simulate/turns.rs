@@ -45,7 +45,9 @@ impl Simulation<'_> {
         mut moment: Moment,
     ) -> Result<SignalOutcome, Refusal> {
         moment.level = self.level;
-        let (mut input, mut notice, mut touched) = (input, None, Vec::new());
+        let mut input = input;
+        let mut notice = None;
+        let mut touched = Vec::new();
         let outcome = match self.prepare(key, input, moment) {
             Prepared::Done(outcome) => outcome,
             Prepared::Ask(mut turn) => {
@@ -64,7 +66,8 @@ impl Simulation<'_> {
                 turn.finish(&self.workspace, &self.journeys, input)
             }
         };
-        let (duplicate, mut parts) = (matches!(outcome, Outcome::Duplicate), Vec::new());
+        let duplicate = matches!(outcome, Outcome::Duplicate);
+        let mut parts = Vec::new();
         match outcome {
             Outcome::Changed(changes) => {
                 if let Some(signal) = input.signal() {
@@ -87,7 +90,8 @@ impl Simulation<'_> {
     }
 
     fn prepare(&mut self, key: &Identifier, input: Input<'_>, moment: Moment) -> Prepared {
-        let (mut fetched, mut activity) = (Fetched::default(), None);
+        let mut fetched = Fetched::default();
+        let mut activity = None;
         loop {
             let record = self.customers.get(key);
             let record = record.filter(|_| !self.pointers.contains_key(key));
@@ -141,7 +145,9 @@ impl Simulation<'_> {
     }
 
     fn ask(&self, turn: &mut Turn, question: Question, input: Input<'_>) -> Result<(), Refusal> {
-        let (key, start, mut moment) = (question.execution, question.start, turn.changes.moment);
+        let key = question.execution;
+        let start = question.start;
+        let mut moment = turn.changes.moment;
         if self.journeys.pause(&key.journey).entries_wait {
             moment.gate = Gate::Held;
         }
@@ -159,7 +165,8 @@ impl Simulation<'_> {
         let migration = input.migration().zip(state);
         let target = migration.map(|(to, state)| self.target(to, &compiled, state, &customer));
         let target = target.transpose()?;
-        let (input, target) = ((!question.touched).then_some(input), target.as_ref());
+        let input = (!question.touched).then_some(input);
+        let target = target.as_ref();
         let decided = turn::decide(&compiled, state, &customer, input, start, target, moment)?;
         turn.answer(DecisionPart::new(key, decided.events), decided.after);
         Ok(())

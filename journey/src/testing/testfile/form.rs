@@ -49,7 +49,8 @@ impl File {
         let ignored: Result<Vec<Identifier>, String> = ignored.collect();
         let settings =
             ignored.and_then(|ignored| Settings::new(names.clone(), shared.clone(), ignored));
-        let (line, column) = (written.referenced.line(), written.referenced.column());
+        let line = written.referenced.line();
+        let column = written.referenced.column();
         let located = |why| problem(line, column, format!("`identity`: {why}"));
         settings.map(Some).map_err(located)
     }

@@ -31,7 +31,8 @@ impl TestRun<'_> {
             let both = [self.customer(step)?, self.identifier("link", other)?];
             self.simulation.link(&both)
         } else if let Some(from) = &step.merge {
-            let (from, into) = (self.identifier("merge", from)?, self.customer(step)?);
+            let from = self.identifier("merge", from)?;
+            let into = self.customer(step)?;
             self.simulation.merge(&from, &into)
         } else if let Some(linked) = &step.unlink {
             let linked = self.identifier("unlink", linked)?;

@@ -51,12 +51,14 @@ impl Setting {
             } else {
                 other_version(&source.value, compiled, load)
             };
-            let (line, column) = (source.referenced.line(), source.referenced.column());
+            let line = source.referenced.line();
+            let column = source.referenced.column();
             let located = |why| problem(line, column, format!("version `{}`: {why}", short(name)));
             versions.insert(name.clone(), version.map_err(located)?);
         }
         if let Some(policy) = &file.contact {
-            let (line, column) = (policy.referenced.line(), policy.referenced.column());
+            let line = policy.referenced.line();
+            let column = policy.referenced.column();
             let located = |why| problem(line, column, format!("`contact`: {why}"));
             policy.value.check().map_err(located)?;
         }

@@ -211,12 +211,14 @@ pub fn try_out_checked<S>(
             tried.start = running.start;
             write::test(&mut again, &test.value);
             running.noted.borrow_mut().shown = Some(Shown { entries: Vec::new(), bytes });
-            let (noted, stop) = (Rc::clone(&running.noted), stop.clone());
+            let noted = Rc::clone(&running.noted);
+            let stop = stop.clone();
             running.simulation.stop_when(move || stop().or_else(|| full(&noted)));
             if let Some(check) = check {
                 running.simulation.check_actions(Rc::clone(check));
             }
-            let (mut last, mut ended) = (None, Ok(()));
+            let mut last = None;
+            let mut ended = Ok(());
             for step in &test.value.steps {
                 let done = running
                     .try_step(step, &mut show)

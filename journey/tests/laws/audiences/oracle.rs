@@ -165,7 +165,9 @@ impl fmt::Display for Condition {
                 write!(f, "count({}, {}s{}) >= {n}", w.kind, w.period, w.filter())
             }
             Condition::SumAtLeast(w, n) => {
-                let (kind, period, filter) = (w.kind, w.period, w.filter());
+                let kind = w.kind;
+                let period = w.period;
+                let filter = w.filter();
                 write!(f, "sum({kind}, {period}s, signal.data.total{filter}) >= {n}")
             }
             Condition::Not(part) => write!(f, "!({part})"),

@@ -125,7 +125,8 @@ impl Run {
                 self.simulation.advance(until);
             }
             Step::Put(number, condition) => {
-                let (name, settle) = (NAMES[*number], SETTLE[*number]);
+                let name = NAMES[*number];
+                let settle = SETTLE[*number];
                 let text = format!("audience: {name}\nwhen: \"{condition}\"\nsettle: {settle}s");
                 let audience = Audience::parse(&text).unwrap_or_else(|e| panic!("{e:?}\n{text}"));
                 let saved = self.simulation.save_audience(Arc::new(audience));
@@ -190,7 +191,8 @@ impl Run {
     }
 
     fn merge(&mut self, one: usize, other: usize) {
-        let (a, b) = (&self.people[one], &self.people[other]);
+        let a = &self.people[one];
+        let b = &self.people[other];
         if a.others.contains(&other) {
             return;
         }

@@ -35,7 +35,8 @@ fn two_incomplete_counts_admit_nobody() {
 fn a_period_that_is_added_after_retention_waits_from_the_cut() {
     let mut world = world(IS_PRO);
     world.step("0s", FREE);
-    let (mut customer, now) = (customer(&world).clone(), at("100d"));
+    let mut customer = customer(&world).clone();
+    let now = at("100d");
     let audiences = world.simulation.audiences().with(audience(IS_DORMANT), now);
     let mut fill = audiences.fill(&customer);
     fill.cut_at(at("95d"));
@@ -62,7 +63,8 @@ fn a_join_is_quiet_if_it_only_closes_a_gap_in_the_history() {
     ] {
         let mut world = world(IS_PRO);
         world.step("0s", FREE);
-        let (mut customer, now) = (customer(&world).clone(), at("100d"));
+        let mut customer = customer(&world).clone();
+        let now = at("100d");
         let mut audiences = save(when, 1_000, now);
         let mut fill = audiences.fill(&customer);
         fill.add_expired("shop.order", at("5d"));
@@ -93,7 +95,8 @@ fn a_gap_in_a_deleted_audience_does_not_silence_a_join_of_another() {
     let few = Audience::parse("audience: few\nwhen: count(shop.order, 300d) < 2").expect("valid");
     let mut world = world(IS_PRO);
     world.step("0s", FREE);
-    let (mut customer, now) = (customer(&world).clone(), at("100d"));
+    let mut customer = customer(&world).clone();
+    let now = at("100d");
     let both = vec![save(lapsed.clone(), 1_000, now), save(Arc::new(few), 1_001, now)];
     let audiences = Audiences::new(both, DateEntries::default(), None);
     let mut fill = audiences.fill(&customer);

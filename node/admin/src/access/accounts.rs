@@ -89,7 +89,8 @@ pub(crate) async fn put(
     call: &CallContext,
     request: &v1::PutAccountRequest,
 ) -> Result<v1::PutAccountResponse, Status> {
-    let (space, by) = (place(&request.workspace)?, actor(&request.actor)?);
+    let space = place(&request.workspace)?;
+    let by = actor(&request.actor)?;
     let given = request.account.clone().unwrap_or_default();
     let name = slug("account.name", &given.name)?;
     line("account.description", &given.description)?;
@@ -158,7 +159,8 @@ pub(crate) async fn delete(
     call: &CallContext,
     request: &v1::DeleteAccountRequest,
 ) -> Result<v1::DeleteAccountResponse, Status> {
-    let (space, by) = (place(&request.workspace)?, actor(&request.actor)?);
+    let space = place(&request.workspace)?;
+    let by = actor(&request.actor)?;
     let mut deleted = false;
     let changed = access::change(api, call, by, |state| {
         let Some(account) = state.account(space, &request.name) else {

@@ -19,7 +19,8 @@ pub(crate) async fn list(
     _: CallContext,
     request: v1::ListProfilesRequest,
 ) -> Result<v1::ListProfilesResponse, Status> {
-    let (state, space) = (api.catalog.access(), place(&request.workspace)?);
+    let state = api.catalog.access();
+    let space = place(&request.workspace)?;
     let built_in = BUILT_IN.iter().map(|profile| v1::Profile {
         name: profile.name.to_owned(),
         description: profile.description.to_owned(),
@@ -74,7 +75,8 @@ pub(crate) async fn put(
     call: &CallContext,
     request: &v1::PutProfileRequest,
 ) -> Result<v1::PutProfileResponse, Status> {
-    let (space, by) = (place(&request.workspace)?, actor(&request.actor)?);
+    let space = place(&request.workspace)?;
+    let by = actor(&request.actor)?;
     let given = request.profile.clone().unwrap_or_default();
     slug("profile.name", &given.name)?;
     line("profile.description", &given.description)?;
@@ -115,7 +117,8 @@ pub(crate) async fn delete(
     call: &CallContext,
     request: &v1::DeleteProfileRequest,
 ) -> Result<v1::DeleteProfileResponse, Status> {
-    let (space, by) = (place(&request.workspace)?, actor(&request.actor)?);
+    let space = place(&request.workspace)?;
+    let by = actor(&request.actor)?;
     let name = request.name.as_str();
     let mut deleted = false;
     let changed = access::change(api, call, by, |state| {

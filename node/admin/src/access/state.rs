@@ -20,8 +20,10 @@ pub(crate) async fn who_am_i(
     call: CallContext,
     _: v1::WhoAmIRequest,
 ) -> Result<v1::WhoAmIResponse, Status> {
-    let (state, caller) = (api.catalog.access(), call.caller);
-    let (principal, credential) = (caller.record(&state), caller.credential(&state));
+    let state = api.catalog.access();
+    let caller = call.caller;
+    let principal = caller.record(&state);
+    let credential = caller.credential(&state);
     let kind = match principal {
         Some(principal) if principal.account.is_some() => v1::CallerKind::ServiceAccount,
         Some(_) => v1::CallerKind::Person,

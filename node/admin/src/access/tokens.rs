@@ -154,7 +154,8 @@ pub(crate) async fn list(
     _: CallContext,
     request: v1::ListTokensRequest,
 ) -> Result<v1::ListTokensResponse, Status> {
-    let (state, space) = (api.catalog.access(), place(&request.workspace)?);
+    let state = api.catalog.access();
+    let space = place(&request.workspace)?;
     let only = match request.account.as_str() {
         "" => None,
         name => Some(account(&state, space, name)?.id),
@@ -174,7 +175,8 @@ pub(crate) async fn create(
     call: &CallContext,
     request: &v1::CreateTokenRequest,
 ) -> Result<v1::CreateTokenResponse, Status> {
-    let (space, by) = (place(&request.workspace)?, actor(&request.actor)?);
+    let space = place(&request.workspace)?;
+    let by = actor(&request.actor)?;
     line("name", &request.name)?;
     let default = duration("lifetime_seconds", DEFAULT_LIFETIME)?;
     let lifetime = lifetime(request.lifetime_seconds, request.never_expires, Some(default))?;
@@ -205,7 +207,8 @@ pub(crate) async fn rotate(
     call: &CallContext,
     request: &v1::RotateTokenRequest,
 ) -> Result<v1::RotateTokenResponse, Status> {
-    let (space, by) = (place(&request.workspace)?, actor(&request.actor)?);
+    let space = place(&request.workspace)?;
+    let by = actor(&request.actor)?;
     let id = token_id(&request.id)?;
     let overlap = request.overlap_seconds.unwrap_or(DEFAULT_OVERLAP);
     let overlap = duration("overlap_seconds", overlap)?;
@@ -252,7 +255,8 @@ pub(crate) async fn revoke(
     call: &CallContext,
     request: &v1::RevokeTokenRequest,
 ) -> Result<v1::RevokeTokenResponse, Status> {
-    let (space, by) = (place(&request.workspace)?, actor(&request.actor)?);
+    let space = place(&request.workspace)?;
+    let by = actor(&request.actor)?;
     let id = token_id(&request.id)?;
     let mut revoked = false;
     let changed = access::change(api, call, by, |state| {

@@ -192,7 +192,8 @@ impl Reader {
                 from: self.cursor.chains.get(&chain).copied(),
                 ..request.clone()
             };
-            let (api, call) = (self.api.clone(), *call);
+            let api = self.api.clone();
+            let call = *call;
             async move { Ok::<_, Status>((chain, chains::read(&api, &call, &request).await?)) }
         });
         reads.buffer_unordered(CONCURRENCY).try_collect().await

@@ -128,7 +128,8 @@ mod tests {
         }
         assert!(Identity::parse(PUBLIC).is_none());
         assert!(Identity::parse(&SECRET[..SECRET.len() - 1]).is_none());
-        let (file, other) = (BASE64.decode(HELLO).unwrap(), Identity::generate());
+        let file = BASE64.decode(HELLO).unwrap();
+        let other = Identity::generate();
         let keys = [other, identity];
         assert_eq!(decrypt(&keys[..1], &file), Err(DecryptError::WrongKey));
         assert_eq!(decrypt(&keys, &file).unwrap(), b"hello");
@@ -157,7 +158,8 @@ mod tests {
 
         let mut file = BASE64.decode(HELLO).unwrap();
         assert_eq!(decrypt(&[], &file), Err(DecryptError::WrongKey));
-        let (at, stanzas) = (VERSION_LINE.len(), b"-> other\n\n".repeat(2_000));
+        let at = VERSION_LINE.len();
+        let stanzas = b"-> other\n\n".repeat(2_000);
         file.splice(at..at, stanzas);
         assert_eq!(decrypt(&[], &file), Err(DecryptError::Damaged));
     }

@@ -341,7 +341,8 @@ impl Archive {
             name.split('/').next().and_then(time_of).is_some_and(|at| at < before)
         };
         let is_old = |name: &str| is_older(name, newest.keep_days);
-        let (mut old, mut needed) = (Vec::new(), BTreeSet::new());
+        let mut old = Vec::new();
+        let mut needed = BTreeSet::new();
         for id in listing.ids() {
             let manifest = self.manifest(id).await?;
             let has_expired = is_old(id) && is_older(id, promised_days(&manifest));

@@ -52,7 +52,8 @@ impl Keys {
     /// Writes a new key to a new file that only this user can read, and returns its public key.
     pub fn generate(path: &Path) -> Result<Recipient, BackupError> {
         let identity = Identity::generate();
-        let (secret, public) = (identity.to_secret_text(), identity.recipient);
+        let secret = identity.to_secret_text();
+        let public = identity.recipient;
         let mut options = std::fs::OpenOptions::new();
         let opened = options.write(true).create_new(true).mode(0o600).open(path);
         let written = opened.and_then(|mut file| {

@@ -176,12 +176,13 @@ impl Leftovers {
         plan: &config::Backup,
         place: &str,
     ) -> Result<Archive, BackupError> {
-        let (owned, credentials) = (place.to_owned(), plan.credentials);
+        let owned = place.to_owned();
+        let credentials = plan.credentials;
         let archive =
             tokio::task::spawn_blocking(move || Archive::open(&owned, false, credentials, None));
         let archive = archive.await.map_err(BackupError::store)??;
-        let (backups, logs) =
-            (Backups::read(&archive).await?, files::list(&archive, CONSENT).await?);
+        let backups = Backups::read(&archive).await?;
+        let logs = files::list(&archive, CONSENT).await?;
         let state = node.catalog.state();
         let origin = match state.cluster.restored {
             None => Some(&node.cluster),
@@ -226,7 +227,8 @@ pub async fn choose(
     default_days: u16,
 ) -> Result<Deletion, BackupError> {
     let cluster = Backups::read(archive).await?.cluster(cluster)?.to_owned();
-    let (mut chosen, mut kept) = (Vec::new(), Vec::new());
+    let mut chosen = Vec::new();
+    let mut kept = Vec::new();
     for id in archive.list().await?.ids() {
         let backup = archive.manifest(id).await?;
         if backup.cluster == cluster && (all || expiry(&backup, default_days) < clock::wall().0) {

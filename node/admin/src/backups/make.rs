@@ -69,7 +69,8 @@ pub async fn make(
     }
     let is_new_key = key.is_some() && newest.is_none_or(|newest| newest.encrypted_for != key);
     let listing = archive.list().await?;
-    let (ids, mut now) = (listing.ids(), timestamp(status.at));
+    let ids = listing.ids();
+    let mut now = timestamp(status.at);
     let mut base = None;
     for id in ids.iter().rev().filter(|_| !full) {
         if let Some(last) = archive
@@ -279,7 +280,9 @@ impl Attempt<'_> {
 
     async fn copy(&self, (shard, mark): Marked) -> Result<Group, Failure> {
         let group = shard.map_or_else(|| "catalog".to_owned(), |shard| format!("shard-{shard}"));
-        let (mut history, mut state, mut pages) = (Vec::new(), Vec::new(), Vec::new());
+        let mut history = Vec::new();
+        let mut state = Vec::new();
+        let mut pages = Vec::new();
         let mut put = async |is_history: bool, pages: Vec<u8>| {
             let (kind, objects) =
                 if is_history { ("history", &mut history) } else { ("state", &mut state) };

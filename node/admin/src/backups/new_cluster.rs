@@ -205,7 +205,8 @@ impl NewCluster {
         index: u64,
         mut info: v1::RestoreInfo,
     ) -> Result<Restored, BackupError> {
-        let (cluster, mut catalog) = (folder::uuid(), parts.rest);
+        let cluster = folder::uuid();
+        let mut catalog = parts.rest;
         // The node announces its addresses when it first starts.
         let node = stored::CatalogNode {
             id: NODE,

@@ -23,7 +23,8 @@ pub(crate) fn register(registry: &mut Registry<'_>) -> Arc<Leftovers> {
         Read => BackupsService::read, Receiver, ClusterBackup, limit SMALL_MESSAGE_BYTES;
         Finish => BackupsService::finish, Receiver, ClusterBackup, limit SMALL_MESSAGE_BYTES;
     });
-    let (plan, server) = (registry.config.backup.clone(), registry.own_address.clone());
+    let plan = registry.config.backup.clone();
+    let server = registry.own_address.clone();
     let context = (registry.api.membership.clone(), plan, server);
     let run = |(membership, plan, server)| schedule::run(membership, plan, server);
     registry.add_job(Job::restartable("scheduled_backups", &context, run));

@@ -45,7 +45,8 @@ pub async fn restore(
             manifest.shards.len()
         )));
     }
-    let (at, position) = (manifest.at.as_microsecond(), manifest.catalog.position);
+    let at = manifest.at.as_microsecond();
+    let position = manifest.catalog.position;
     let origin = erasures::origin_of(&catalog);
     let log = consent::read::read(archive, manifest, &origin).await?;
     let mut info = v1::RestoreInfo {

@@ -29,7 +29,9 @@ pub async fn run(membership: Arc<ClusterContext>, plan: config::Backup, server: 
         };
         owner.turn_or(reset).await;
         if clock::wall().0 >= due || due > latest_due(&plan) {
-            let (of, plan, place) = (membership.clone(), plan.clone(), place.clone());
+            let of = membership.clone();
+            let plan = plan.clone();
+            let place = place.clone();
             let server = server.clone();
             let again = AGAIN.min(Duration::from_secs(plan.every_seconds));
             // This needs its own thread, because the SDK's futures are not `Send`.

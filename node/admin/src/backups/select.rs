@@ -70,7 +70,8 @@ impl Backups {
     fn describe_clusters(&self) -> String {
         let mut text = String::new();
         for newest in self.clusters() {
-            let (cluster, id) = (&newest.cluster, &newest.id);
+            let cluster = &newest.cluster;
+            let id = &newest.id;
             let _ = write!(text, "\n  cluster {cluster}: newest backup {id}");
             if let Some(source) = &newest.restored_from {
                 let _ = write!(text, "; this cluster was restored from {source}");

@@ -143,7 +143,8 @@ impl BackupsService {
             let merge_steps = export::pause_merges(&shard).await;
             Ok(v1::PauseBackupResponse { merge_steps })
         };
-        let (owners, method) = (&self.api.owners, rpc::backups::Pause);
+        let owners = &self.api.owners;
+        let method = rpc::backups::Pause;
         owners.at_owner(&call, Kind::Read, shard, &request, here, method).await
     }
 

@@ -45,7 +45,8 @@ pub(crate) async fn control(
         }
         v1::ControlKind::Cancel => {
             // Finish even if the caller disconnects, or the change would stay paused.
-            let (membership, request) = (membership.clone(), request.clone());
+            let membership = membership.clone();
+            let request = request.clone();
             let cancelling =
                 tokio::spawn(async move { cancel(&membership, &request, within, note).await });
             cancelling.await.map_err(|e| ChangeError::Unknown(e.to_string())).flatten()

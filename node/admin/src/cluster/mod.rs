@@ -45,7 +45,8 @@ impl ClusterService {
         request: &v1::ApplyRequest,
     ) -> Result<v1::ApplyResponse, Status> {
         let membership = &self.api.membership;
-        let (away, voters) = (auto_rebalance::away(membership), catalog_voters(membership));
+        let away = auto_rebalance::away(membership);
+        let voters = catalog_voters(membership);
         let id = auto_rebalance::change_id();
         let mut begun = false;
         let seen = status::of(membership);

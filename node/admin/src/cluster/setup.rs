@@ -50,7 +50,8 @@ impl SetupService {
         }
         self.api.require(Feature::Backups)?;
         // Resend these in order, before any client's signals. If this call is retried, they are deduplicated.
-        let (view, mut after_merges) = (self.api.catalog.newest(), Vec::new());
+        let view = self.api.catalog.newest();
+        let mut after_merges = Vec::new();
         for repeat in &state.repeats {
             if view.identity(&repeat.workspace).is_none() {
                 self.repeat(repeat).await?;

@@ -147,7 +147,8 @@ mod tests {
 
     #[test]
     fn an_upgrade_to_a_later_version_is_not_finished_while_this_one_runs() {
-        let (ours, later) = (NEWEST_LEVEL, NEWEST_LEVEL + 1);
+        let ours = NEWEST_LEVEL;
+        let later = NEWEST_LEVEL + 1;
         let found = obstacles(ours, &[node(1, ours, true), node(2, later, true)]);
         assert_eq!(found.len(), 1);
         assert!(found[0].starts_with("node 1 runs an earlier version"));

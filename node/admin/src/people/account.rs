@@ -123,7 +123,8 @@ pub(crate) async fn logout(
     call: CallContext,
     request: v1::LogoutRequest,
 ) -> Result<v1::LogoutResponse, Status> {
-    let (api, call) = (&*service.api, &call);
+    let api = &*service.api;
+    let call = &call;
     let kinds = [TokenKind::Session, TokenKind::Login].into_iter();
     let session: Vec<String> =
         kinds.filter_map(|kind| sessions::current(&call.caller, kind)).collect();

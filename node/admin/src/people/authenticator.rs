@@ -68,7 +68,8 @@ fn use_code(
 ) -> Result<bool, Status> {
     let id = record.principal.id;
     // Only someone with the first factor gets this far, so guesses count across all networks.
-    let (throttle, name) = (&service.logins.code_throttle, id.to_string());
+    let throttle = &service.logins.code_throttle;
+    let name = id.to_string();
     throttle.attempt(&name, None).map_err(|wait| {
         let from = call.caller.address;
         service.audit.failed_login("login_throttled", id, from);
@@ -80,7 +81,8 @@ fn use_code(
         record.person.last_code_step = unused.unwrap_or(record.person.last_code_step);
         unused.is_some()
     } else {
-        let (hash, codes) = (totp::recovery_hash(typed), &mut record.person.recovery_codes);
+        let hash = totp::recovery_hash(typed);
+        let codes = &mut record.person.recovery_codes;
         let found = codes.iter().position(|code| *code == hash);
         found.map(|at| codes.remove(at)).is_some()
     };
@@ -128,7 +130,8 @@ fn set_key(
     let Some(step) = totp::step_of(&key, proof.code, clock::wall().0) else {
         return Ok(None);
     };
-    let (keys, id) = (api.catalog.secret_keys(), record.principal.id);
+    let keys = api.catalog.secret_keys();
+    let id = record.principal.id;
     record.person.authenticator = Some(if keys.is_configured() {
         let sealed = keys.load().and_then(|ring| seal(&ring, id, &key));
         sealed.map_err(|why| key_unavailable(&why))?

@@ -25,7 +25,8 @@ pub fn record(code: &str, lifetime: i64) -> OneTimeCode {
 
 /// Returns a test of whether a record belongs to this code and has not expired.
 pub fn matcher(code: &str) -> impl Fn(Option<&OneTimeCode>) -> bool + use<> {
-    let (hash, now) = (token::hash(code.trim()), clock::wall().0);
+    let hash = token::hash(code.trim());
+    let now = clock::wall().0;
     move |record: Option<&OneTimeCode>| {
         record.is_some_and(|r| bool::from(hash[..].ct_eq(&r.sha256[..])) && r.expires_at > now)
     }

@@ -57,7 +57,8 @@ pub async fn maintain(api: Arc<ApiContext>, directory: PathBuf) {
 }
 
 async fn issue(api: &ApiContext, path: &Path) {
-    let (code, call) = (codes::generate(), CallContext::internal());
+    let code = codes::generate();
+    let call = CallContext::internal();
     let changed = access::change(api, &call, "sojourn", |state| {
         let missing = is_needed(state) && current(state).is_none();
         Ok(missing.then(|| AccessChange {
@@ -71,7 +72,8 @@ async fn issue(api: &ApiContext, path: &Path) {
     if !changed.await.is_ok_and(|state| codes::matcher(&code)(current(&state))) {
         return;
     }
-    let (page, file) = (codes::invitation_page(api), path.display());
+    let page = codes::invitation_page(api);
+    let file = path.display();
     match blocking::in_place(|| write_private(path, &code)) {
         Ok(()) => tracing::info!(
             "to create the first administrator, open {page} within 24 hours and enter the code in {file}"

@@ -27,7 +27,8 @@ pub(crate) async fn disable(
     call: &CallContext,
     request: &v1::DisablePersonRequest,
 ) -> Result<v1::DisablePersonResponse, Status> {
-    let (caller, before) = (&call.caller, service.api.catalog.access());
+    let caller = &call.caller;
+    let before = service.api.catalog.access();
     let administers = |workspace: &str| {
         let held = caller.permissions(&before, workspace);
         held.contains(Permission::MembersWrite)

@@ -82,7 +82,8 @@ impl<'a> Link<'a> {
 
     /// Emails the link or returns it, once the change that attached it is committed. A person who can log in gets none.
     pub async fn deliver(self, record: &Record) -> v1::InviteResponse {
-        let (api, call) = (self.api, self.call);
+        let api = self.api;
+        let call = self.call;
         let mut response = v1::InviteResponse {
             person: Some(record.seen_by(&api.catalog.access(), &call.caller)),
             ..Default::default()
@@ -156,7 +157,8 @@ fn unknown_code() -> Status {
 
 /// The person whom a code belongs to, and its record. Their copy no longer has it.
 fn take_link(state: &AccessState, code: &str) -> Result<(Record, OneTimeCode), Status> {
-    let (matches, allows_reset) = (codes::matcher(code), reset::is_allowed(state));
+    let matches = codes::matcher(code);
+    let allows_reset = reset::is_allowed(state);
     let found = Record::find(state, |_, person| {
         matches(person.invitation.as_ref())
             || (allows_reset && matches(person.password_reset.as_ref()))

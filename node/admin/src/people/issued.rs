@@ -80,7 +80,8 @@ impl Leaver<'_> {
         state: &AccessState,
         change: &mut AccessChange,
     ) -> Vec<OffboardingItem> {
-        let (id, mut ended) = (self.record.principal.id, Vec::new());
+        let id = self.record.principal.id;
+        let mut ended = Vec::new();
         let is_invited = |principal: &Principal, person: &Person| {
             principal.id != id
                 && (person.invitation.is_some() || !person.workspace_invitations.is_empty())

@@ -90,7 +90,8 @@ pub(super) async fn deliver(
         ..Default::default()
     };
     if !link_only && invitations::relay(api).is_some() {
-        let (sender, workspace) = (&offer.invited_by, &offer.workspace);
+        let sender = &offer.invited_by;
+        let workspace = &offer.workspace;
         let text = format!(
             "{sender} has invited you to the workspace {workspace}. Log in to accept or decline within {} days:\n\n{link}\n",
             INVITATION_HOURS / 24

@@ -40,7 +40,8 @@ pub(super) async fn check_password(
     password: &str,
     hash: &str,
 ) -> Result<bool, Status> {
-    let (logins, from) = (&api.logins, call.caller.address);
+    let logins = &api.logins;
+    let from = call.caller.address;
     let admitted = logins.throttle.attempt(name, from);
     admitted.map_err(|wait| {
         api.audit.failed_login("login_throttled", 0, from);
@@ -120,7 +121,9 @@ pub(crate) async fn login(
     call: CallContext,
     request: v1::LoginRequest,
 ) -> Outcome {
-    let (api, call, request) = (service, &call, &request);
+    let api = service;
+    let call = &call;
+    let request = &request;
     let device = Device { caller: &call.caller, browser: request.cookie, client: &request.client };
     start_session(api, call, (rpc::people::Login, request), request.cookie, || {
         if request.code.is_empty() {
@@ -205,7 +208,9 @@ pub(crate) async fn accept_invitation(
     call: CallContext,
     request: v1::AcceptInvitationRequest,
 ) -> Outcome {
-    let (api, call, request) = (service, &call, &request);
+    let api = service;
+    let call = &call;
+    let request = &request;
     let device = Device { caller: &call.caller, browser: request.cookie, client: &request.client };
     start_session(api, call, (rpc::people::AcceptInvitation, request), request.cookie, || {
         Box::pin(invitations::accept(api, call, request, device))
@@ -218,7 +223,9 @@ pub(crate) async fn finish(
     call: CallContext,
     request: v1::FinishLoginRequest,
 ) -> Outcome {
-    let (api, call, request) = (service, &call, &request);
+    let api = service;
+    let call = &call;
+    let request = &request;
     let device = Device { caller: &call.caller, browser: request.cookie, client: &request.client };
     start_session(api, call, (rpc::people::FinishLogin, request), request.cookie, || {
         Box::pin(providers::finish_login(api, call, request, device))

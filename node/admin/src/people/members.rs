@@ -24,7 +24,8 @@ pub(super) fn member(
     place: &str,
     person: &str,
 ) -> Result<Record, Status> {
-    let (email, anywhere) = (fields::normalise(person), is_cluster_administrator(state, caller));
+    let email = fields::normalise(person);
+    let anywhere = is_cluster_administrator(state, caller);
     let id = email.parse::<u64>().ok();
     let found = Record::find(state, |principal, _| {
         (principal.name == email || Some(principal.id) == id)
@@ -108,7 +109,8 @@ pub(crate) async fn list(
     call: CallContext,
     request: v1::ListPeopleRequest,
 ) -> Result<v1::ListPeopleResponse, Status> {
-    let (state, place) = (service.api.catalog.access(), fields::place(&request.workspace)?);
+    let state = service.api.catalog.access();
+    let place = fields::place(&request.workspace)?;
     let members = Record::filter(&state, |principal, _| is_member(principal, place));
     let mut people: Vec<_> = members.map(|record| record.seen_by(&state, &call.caller)).collect();
     let invited = Record::filter(&state, |principal, person| {
@@ -126,7 +128,8 @@ pub(crate) async fn get(
     call: CallContext,
     request: v1::GetPersonRequest,
 ) -> Result<v1::Person, Status> {
-    let (state, place) = (service.api.catalog.access(), fields::place(&request.workspace)?);
+    let state = service.api.catalog.access();
+    let place = fields::place(&request.workspace)?;
     Ok(member(&state, &call.caller, place, &request.person)?.seen_by(&state, &call.caller))
 }
 

@@ -195,7 +195,8 @@ impl Providers {
         provider: &LoginProvider,
         secrets: SecretReader,
     ) -> Result<Configuration, String> {
-        let (env, file) = (provider.secret_env.clone(), provider.secret_file.clone());
+        let env = provider.secret_env.clone();
+        let file = provider.secret_file.clone();
         let secret = tokio::task::spawn_blocking(move || secrets.read(&env, &file)).await;
         let secret = secret.map_err(|error| error.to_string())??;
 

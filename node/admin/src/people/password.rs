@@ -45,12 +45,15 @@ impl Passwords {
         password: &str,
         names: &[&str],
     ) -> Result<String, Status> {
-        let (min, max) = (PASSWORD_CHARS.start(), PASSWORD_CHARS.end());
+        let min = PASSWORD_CHARS.start();
+        let max = PASSWORD_CHARS.end();
         if !PASSWORD_CHARS.contains(&password.chars().count()) {
             let why = format!("a password must have {min} to {max} characters");
             return Err(errors::invalid_field(field, why));
         }
-        let (field, password, names) = (field.to_owned(), password.to_owned(), names.join(" "));
+        let field = field.to_owned();
+        let password = password.to_owned();
+        let names = names.join(" ");
         self.run(move || {
             check_strength(&password, &names).map_err(|why| errors::invalid_field(&field, why))?;
             hash(&password)
@@ -67,7 +70,8 @@ impl Passwords {
         if password.chars().count() > *PASSWORD_CHARS.end() {
             return Ok(false);
         }
-        let (password, stored) = (password.to_owned(), stored.to_owned());
+        let password = password.to_owned();
+        let stored = stored.to_owned();
         self.run(move || match PasswordHash::new(&stored) {
             Ok(parsed) => {
                 Ok(Argon2::default().verify_password(password.as_bytes(), &parsed).is_ok())
@@ -119,7 +123,8 @@ mod tests {
 
     #[tokio::test]
     async fn only_the_right_password_matches_its_hash() {
-        let (passwords, password) = (Passwords::default(), "walrus tandem copper fjord");
+        let passwords = Passwords::default();
+        let password = "walrus tandem copper fjord";
         let hash = passwords.hash("password", password, &[]).await.unwrap();
         assert!(hash.starts_with("$argon2id$v=19$m=19456,t=2,p=1$"), "{hash}");
         assert!(passwords.verify(password, &hash).await.unwrap());

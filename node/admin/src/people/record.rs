@@ -120,7 +120,8 @@ impl Record {
 
     /// The person with all their grants, as they see themselves.
     pub fn to_proto(&self, state: &AccessState) -> v1::Person {
-        let (person, grants) = (&self.person, &self.principal.grants);
+        let person = &self.person;
+        let grants = &self.principal.grants;
         let link_expires_at = person.invitation.as_ref().map(|code| code.expires_at);
         let status = match link_expires_at {
             _ if self.principal.disabled => "disabled",

@@ -120,7 +120,8 @@ fn check(
     request: &v1::RemovePersonRequest,
 ) -> Result<(Removal, v1::RemovePersonResponse), Status> {
     let catalog = service.api.catalog.state();
-    let (state, mut change) = (&*catalog.access, AccessChange::default());
+    let state = &*catalog.access;
+    let mut change = AccessChange::default();
     let removal = Removal::plan(state, caller, request)?;
     let mut response = removal.prepare(state, &mut change, caller, request.revoke_tokens)?;
     access::complete(state, change)?;
@@ -221,7 +222,8 @@ pub(super) async fn add_remaining(
     add_definitions(service, &call.caller, email, &names, offboarding);
     // A forwarded call would read only this node's shards.
     let own_call = CallContext::internal().lasting(call.left() / 2);
-    let (api, email) = (service.api.clone(), email.to_owned());
+    let api = service.api.clone();
+    let email = email.to_owned();
     let lists = futures::stream::iter(names).map(move |workspace: String| {
         let tasks = TasksService::from(api.clone());
         let request = v1::ListTasksRequest {
@@ -279,7 +281,8 @@ pub(crate) async fn remove(
         removal.prepare(state, change, &call.caller, request.revoke_tokens)
     });
     let removed = removed.await?;
-    let (mut response, ended) = (removed.result, checked.offboarding.unwrap_or_default());
+    let mut response = removed.result;
+    let ended = checked.offboarding.unwrap_or_default();
     response.unconfirmed_nodes = removed.unconfirmed;
     let offboarding = response.offboarding.get_or_insert_default();
     (offboarding.reports, offboarding.alerts) = (ended.reports, ended.alerts);

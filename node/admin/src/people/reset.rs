@@ -45,7 +45,8 @@ pub(crate) async fn request(
     call: CallContext,
     request: v1::RequestPasswordResetRequest,
 ) -> Result<v1::RequestPasswordResetResponse, Status> {
-    let (call, email) = (&call, &fields::email(&request.email)?);
+    let call = &call;
+    let email = &fields::email(&request.email)?;
     let here = || async move {
         if !is_available(service) {
             let text = "passwords cannot be reset by email here; ask an administrator";
@@ -55,7 +56,8 @@ pub(crate) async fn request(
         if recipient(&service.api.catalog.access(), email).is_some()
             && service.logins.reset_throttle.attempt_without_delay(email)
         {
-            let (api, email) = (service.api.clone(), email.clone());
+            let api = service.api.clone();
+            let email = email.clone();
             let call = call.lasting(SEND_WITHIN);
             tokio::spawn(audit::inherit(async move {
                 if let Err(why) = send(&api, &call, &email).await {

@@ -76,7 +76,8 @@ pub(super) fn start(
 ) -> Result<v1::LoginResponse, Status> {
     record.require_enabled()?;
     let (lifetime, idle_timeout) = lengths(&state.login_policy());
-    let (id, now) = (record.principal.id, clock::wall().0);
+    let id = record.principal.id;
+    let now = clock::wall().0;
     let kind = if device.browser { TokenKind::Session } else { TokenKind::Login };
     let token = token::generate(kind);
     let credential = token::credential(&token, id, now)

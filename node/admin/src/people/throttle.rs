@@ -47,7 +47,8 @@ impl Throttle {
     /// # Errors
     /// How long the caller must wait.
     pub fn attempt(&self, name: &str, from: Option<IpAddr>) -> Result<(), Duration> {
-        let (key, now) = (key(name, from), Instant::now());
+        let key = key(name, from);
+        let now = Instant::now();
         let mut all = self.0.lock();
         let known = all.get(&key).copied().filter(|f| now - f.last < MEMORY);
         if let Some(retry_at) = known.map(|f| f.retry_at()).filter(|at| *at > now) {

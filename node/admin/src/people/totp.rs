@@ -65,7 +65,8 @@ pub(super) fn is_code(typed: &str) -> bool {
 
 /// The time step of a code. The steps just before and after `now` count too, to allow for slow typing and clock drift.
 pub(super) fn step_of(key: &[u8], typed: &str, now: i64) -> Option<i64> {
-    let (typed, current) = (compact(typed), now / STEP);
+    let typed = compact(typed);
+    let current = now / STEP;
     (current - 1..=current + 1)
         .rfind(|step| code(key, *step).as_bytes().ct_eq(typed.as_bytes()).into())
 }

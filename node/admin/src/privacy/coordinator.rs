@@ -61,7 +61,8 @@ pub(super) async fn update(
     mut change: impl FnMut(&mut Erasure, &CatalogState) -> ErasureChange,
 ) -> Result<(), Status> {
     let prepare = |state: &CatalogState| {
-        let (mut entry, mut updates) = (ErasureChange::default(), Vec::new());
+        let mut entry = ErasureChange::default();
+        let mut updates = Vec::new();
         for stored in ids.iter().filter_map(|id| state.erasures.get(id)) {
             let mut erasure = stored.clone();
             entry = change(&mut erasure, state);
@@ -174,7 +175,8 @@ async fn sweep(api: &PrivacyService, batch: &[Erasure]) -> Result<(), Status> {
     if batch.iter().any(|e| clock::is_future(e.removed_at)) {
         tokio::time::sleep(Duration::from_micros(GRACE.unsigned_abs())).await;
     }
-    let (workspace, is_whole) = (first.workspace.as_str(), first.pseudonym.is_empty());
+    let workspace = first.workspace.as_str();
+    let is_whole = first.pseudonym.is_empty();
     unquote_endpoints(api, workspace).await?;
     let doubtful = copies::erase_events(api, batch.to_vec()).await?;
     let links = api.catalog.state().identities.contains_key(workspace);

@@ -89,7 +89,8 @@ pub(super) fn verify(
     person: &Person,
     found: &mut v1::ErasureSearch,
 ) {
-    let (workspace, until) = (erasure.workspace.as_str(), covered_until(erasure));
+    let workspace = erasure.workspace.as_str();
+    let until = covered_until(erasure);
     let mut counts: BTreeMap<(&str, bool), u64> = BTreeMap::new();
     for kept in state.hook_data.events(workspace) {
         if let Some(how) = kept.concerns(person) {

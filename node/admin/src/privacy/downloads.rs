@@ -27,7 +27,8 @@ pub(super) async fn set_settings(
     call: &CallContext,
     request: &v1::SetDownloadSettingsRequest,
 ) -> Result<v1::DownloadSettings, Status> {
-    let (space, by) = (workspace(&request.workspace)?, actor(&request.actor)?);
+    let space = workspace(&request.workspace)?;
+    let by = actor(&request.actor)?;
     let restricted = request.restricted;
     let text = restricted.then(|| "restricted".to_owned());
     let prepare = |state: &CatalogState| Ok(settings::change(state, space, SETTING, text));

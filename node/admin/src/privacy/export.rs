@@ -68,7 +68,8 @@ async fn first_page(
     call: &CallContext,
     token: &str,
 ) -> Result<v1::ExportCustomerResponse, Status> {
-    let (catalog, mut scan) = (&subject.api.catalog, subject.scan(token)?);
+    let catalog = &subject.api.catalog;
+    let mut scan = subject.scan(token)?;
     let selection = match subject.search(call, &mut scan).await {
         Ok(Some(selection)) => selection,
         Ok(None) => {
@@ -124,7 +125,8 @@ async fn next_page(
     let Some(id) = queue.customers.0.first() else {
         return Ok(v1::ExportCustomerResponse::default());
     };
-    let (api, space) = (subject.api, subject.workspace);
+    let api = subject.api;
+    let space = subject.workspace;
     let keys = keys_of(subject, call, id).await?;
     let links =
         Hex(keys.iter().fold(0_u64, |all, key| all.rotate_left(1) ^ customer_hash(space, key)));

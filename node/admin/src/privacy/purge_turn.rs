@@ -37,7 +37,8 @@ pub(super) async fn take(api: &PrivacyService) -> Turn<'_> {
     loop {
         api.privacy.purging.store(true, Ordering::SeqCst);
         let turn = Turn(&api.privacy.purging);
-        let (call, others) = (CallContext::internal(), api.owners.others());
+        let call = CallContext::internal();
+        let others = api.owners.others();
         let mut asked = FuturesUnordered::new();
         for node in &others {
             asked.push(peer::ask_node(api, &call, *node, Step::Status(true)));

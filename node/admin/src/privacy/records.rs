@@ -47,9 +47,11 @@ pub(super) async fn find(
     start: &[String],
     at: i64,
 ) -> Result<Found, Status> {
-    let (mut pauses, mut before) = (Pauses::up_to(LONGEST_PAUSE), Vec::new());
+    let mut pauses = Pauses::up_to(LONGEST_PAUSE);
+    let mut before = Vec::new();
     loop {
-        let (mut found, mut next) = (Found::new(), BTreeSet::from_iter(start.to_vec()));
+        let mut found = Found::new();
+        let mut next = BTreeSet::from_iter(start.to_vec());
         while !next.is_empty() {
             let ids: Vec<String> = next.iter().take(INSPECTED_AT_ONCE).cloned().collect();
             let asked: Vec<_> =

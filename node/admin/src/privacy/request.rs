@@ -49,7 +49,9 @@ pub(crate) async fn erase(
     // The request may have been forwarded to this node, but its calls to the customer's shards start here.
     let call = &CallContext { forwarded: false, ..*call };
     let subject = Subject::new(api, &request.workspace, request.customer.clone(), request.scope)?;
-    let (space, customer, by) = (subject.workspace, &subject.identifier, actor(&request.actor)?);
+    let space = subject.workspace;
+    let customer = &subject.identifier;
+    let by = actor(&request.actor)?;
     let id = required("id", &request.id, sojourn_journey::limits::SIGNAL_ID_BYTES)?;
     let reason = required("reason", &request.reason, REASON_BYTES)?;
     refuse_in_reason(reason, &customer.value)?;
@@ -270,7 +272,8 @@ pub(crate) async fn confirm(
     call: &CallContext,
     request: &v1::ConfirmErasureRequest,
 ) -> Result<v1::Erasure, Status> {
-    let (space, by) = (workspace(&request.workspace)?, actor(&request.actor)?);
+    let space = workspace(&request.workspace)?;
+    let by = actor(&request.actor)?;
     let reason = required("reason", &request.reason, REASON_BYTES)?;
     receipt::find(&api.catalog.state(), space, &request.id)?;
     let prepare = |state: &CatalogState| {

@@ -89,8 +89,10 @@ async fn change(
     request: &v1::SetRetentionRequest,
     setting: &str,
 ) -> Result<v1::RetentionPolicy, Status> {
-    let (space, by) = (workspace(&request.workspace)?, actor(&request.actor)?);
-    let (days, access) = (request.days, api.catalog.access());
+    let space = workspace(&request.workspace)?;
+    let by = actor(&request.actor)?;
+    let days = request.days;
+    let access = api.catalog.access();
     if days > 0 {
         call.caller.require(&access, Permission::CustomersErase, space)?;
         validate(days)?;

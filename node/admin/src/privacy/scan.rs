@@ -216,7 +216,8 @@ pub(super) fn scan_replica(
     after: Option<u64>,
     until: Instant,
 ) -> Result<CarriersFound, ReadError> {
-    let (mut carriers, mut mentions) = (Vec::new(), Vec::new());
+    let mut carriers = Vec::new();
+    let mut mentions = Vec::new();
     let is_late = || Instant::now() >= until;
     let next = read_links::each_record(shard, workspace, after, is_late, |hash, record| {
         if let Some(found) = wanted.examine(shard, hash, record)? {

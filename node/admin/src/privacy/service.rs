@@ -32,7 +32,8 @@ impl PrivacyService {
         call: &CallContext,
         request: &v1::GetErasureRequest,
     ) -> Result<v1::GetErasureResponse, Status> {
-        let (api, space) = (self, workspace(&request.workspace)?);
+        let api = self;
+        let space = workspace(&request.workspace)?;
         let state = api.catalog.state();
         let stored = receipt::find(&state, space, &request.id)?;
         let mut erasure = receipt::of(&self.privacy, &stored, &state.cluster);

@@ -70,7 +70,8 @@ pub(super) async fn erase(
     workspace: &str,
     step: &EraseRecord,
 ) -> Result<bool, Status> {
-    let (id, replica) = (record_id(&step.record)?, shard.clone());
+    let id = record_id(&step.record)?;
+    let replica = shard.clone();
     // The key of an identifier that has no record is not known, so an actor with its anonymous key stands in.
     let key = reading(move || {
         let (bucket, _) = read::bucket(&*replica, id.hash).map_err(|e| unreadable(&e))?;
@@ -90,7 +91,9 @@ pub(super) async fn sweep(
     let mut swept = ShardSwept::default();
     if request.conflicts.is_some() || request.erase_all.is_some() {
         let mentions = request.conflicts.as_ref().map(Mentions::from);
-        let (replica, space, after) = (shard.clone(), workspace.to_owned(), request.after);
+        let replica = shard.clone();
+        let space = workspace.to_owned();
+        let after = request.after;
         let until = Instant::now() + call.left() / 3;
         let scan = reading(move || {
             let mut keys = Vec::new();

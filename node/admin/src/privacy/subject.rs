@@ -113,7 +113,8 @@ impl<'a> Subject<'a> {
         is_partial: bool,
     ) -> Result<Selection, Status> {
         let mut candidates = Vec::from_iter(self.keyed(call).await?);
-        let (mut identities, mut ids) = (BTreeMap::new(), BTreeMap::<String, Vec<String>>::new());
+        let mut identities = BTreeMap::new();
+        let mut ids = BTreeMap::<String, Vec<String>>::new();
         for carrier in found.carriers {
             let mut record = carrier.record.unwrap_or_default();
             let key = identifier_from(record.key.clone().unwrap_or_default());

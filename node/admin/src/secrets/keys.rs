@@ -85,7 +85,8 @@ pub(super) async fn create(
     call: &CallContext,
     request: &v1::CreateSecretsKeyRequest,
 ) -> Result<v1::CreateSecretsKeyResponse, Status> {
-    let (catalog, by) = (&service.api.catalog, actor(&request.actor)?);
+    let catalog = &service.api.catalog;
+    let by = actor(&request.actor)?;
     let mut file = String::new();
     // The catalog's turn keeps out other requests for a key, and nodes that join.
     let create = |state: &CatalogState| {
@@ -108,7 +109,8 @@ pub(super) async fn rekey(
     call: &CallContext,
     request: &v1::RekeySecretsRequest,
 ) -> Result<v1::RekeySecretsResponse, Status> {
-    let (catalog, by) = (&service.api.catalog, actor(&request.actor)?);
+    let catalog = &service.api.catalog;
+    let by = actor(&request.actor)?;
     let keyring = shared(&service.api, call, Confirm::All).await?;
     let mut response =
         v1::RekeySecretsResponse { key_id: keyring.current_id(), ..Default::default() };

@@ -79,7 +79,8 @@ impl SecretsService {
         value: &str,
         by: &str,
     ) -> Result<v1::Secret, Status> {
-        let (name, by) = (valid_name(name)?, actor(by)?);
+        let name = valid_name(name)?;
+        let by = actor(by)?;
         if value.trim().is_empty() || value.len() > limits::SECRET_BYTES {
             let why = format!(
                 "expected text of at most {} bytes that is not blank",
@@ -122,7 +123,8 @@ impl SecretsService {
         force: bool,
         by: &str,
     ) -> Result<v1::RemoveSecretResponse, Status> {
-        let (name, by) = (valid_name(name)?, actor(by)?);
+        let name = valid_name(name)?;
+        let by = actor(by)?;
         let mut removed = false;
         let prepare = |state: &CatalogState| {
             if state.secrets.get(scope, name).is_none() {

@@ -37,7 +37,8 @@ impl WorkspacesService {
         call: &CallContext,
         request: &v1::ListAppliedRequest,
     ) -> Result<v1::ListAppliedResponse, Status> {
-        let (space, state) = (workspace(&request.workspace)?, self.api.catalog.state());
+        let space = workspace(&request.workspace)?;
+        let state = self.api.catalog.state();
         let mut response = v1::ListAppliedResponse::default();
         for record in state.applied.of(space) {
             if may_change(call, &state.access, space, &record.journey) {
@@ -57,7 +58,8 @@ impl WorkspacesService {
         call: &CallContext,
         request: &v1::RecordAppliedRequest,
     ) -> Result<v1::RecordAppliedResponse, Status> {
-        let (space, by) = (workspace(&request.workspace)?, actor(&request.actor)?);
+        let space = workspace(&request.workspace)?;
+        let by = actor(&request.actor)?;
         let mut fingerprints = request.fingerprints.clone();
         if fingerprints.iter().any(|(id, new)| id.len() + new.len() > RECORD_BYTES) {
             let why = format!("expected at most {RECORD_BYTES} bytes in each entry");

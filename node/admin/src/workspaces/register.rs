@@ -23,7 +23,8 @@ pub(crate) fn register(registry: &mut Registry<'_>, privacy: &PrivacyService) {
         Set => WorkspacesService::restrict, CatalogOwner, ClusterAccess, needs Restrictions;
     });
     // This feature is registered last, so the others have added their RPCs.
-    let (api, rehearser) = (registry.api.clone(), registry.rehearser(METHODS));
+    let api = registry.api.clone();
+    let rehearser = registry.rehearser(METHODS);
     let turns = std::sync::Arc::new(tokio::sync::Semaphore::new(CONCURRENCY));
     rpcs!(registry, RehearsalService { api, rehearser, turns } => workspaces {
         Rehearse => RehearsalService::rehearse, CatalogOwner, JourneysRead;

@@ -112,7 +112,8 @@ fn apply(
 }
 
 fn blocked_senders(api: &ApiContext, record: &Workspace) -> Vec<String> {
-    let (senders, relay) = (Senders::of(record), api.actions.relay_for(&record.name));
+    let senders = Senders::of(record);
+    let relay = api.actions.relay_for(&record.name);
     let relay = relay.as_deref();
     let library = api.actions.templates(&record.name);
     let default = relay.filter(|_| senders.default_problem(relay).is_some());
@@ -130,7 +131,8 @@ fn blocked_senders(api: &ApiContext, record: &Workspace) -> Vec<String> {
 }
 
 fn blocked_endpoints(api: &ApiContext, record: &Workspace) -> Vec<String> {
-    let (view, plain) = (api.catalog.newest(), Definition::default());
+    let view = api.catalog.newest();
+    let plain = Definition::default();
     let mut warnings = Vec::new();
     let is_set = |name: &str| std::env::var_os(name).is_some_and(|value| !value.is_empty());
     let has_proxy = |name: &&str| is_set(name) || is_set(&name.to_ascii_lowercase());

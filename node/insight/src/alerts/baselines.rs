@@ -70,7 +70,8 @@ mod tests {
 
     /// Signals arrive in these hours, counted from a Monday. Returns the hours at which one was overdue, and the final period.
     fn run(hours: impl Iterator<Item = i64>) -> (Vec<i64>, Option<i64>) {
-        let (mut cadence, mut late) = (SignalCadence::default(), Vec::new());
+        let mut cadence = SignalCadence::default();
+        let mut late = Vec::new();
         for hour in hours {
             let silence = hour * HOUR - cadence.last_seen.unwrap_or(0);
             if learned_period(&cadence).is_some_and(|period| silence >= period) {

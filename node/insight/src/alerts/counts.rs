@@ -52,7 +52,8 @@ pub(crate) async fn of_shards(
     call: &CallContext,
 ) -> Result<GetAlertCountsResponse, Status> {
     let here = |shard, until| of_shard(api, shard, until);
-    let (request, method) = (GetAlertCountsRequest {}, rpc::alerts::GetShardCounts);
+    let request = GetAlertCountsRequest {};
+    let method = rpc::alerts::GetShardCounts;
     let (parts, missing) = every_shard(api, call, &request, here, method).await?;
     Ok(GetAlertCountsResponse {
         incomplete: !missing.is_empty() || parts.iter().any(|part| part.incomplete),

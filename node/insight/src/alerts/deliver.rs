@@ -202,7 +202,8 @@ async fn deliver(api: &ApiContext, due: &Due) {
 
 /// Returns the notification as it is after one attempt.
 async fn attempt(api: &ApiContext, due: &Due) -> AlertNotification {
-    let (workspace, alert) = (&due.workspace, &due.alert);
+    let workspace = &due.workspace;
+    let alert = &due.alert;
     let mut notification = alert.notifications[due.place].clone();
     let to = notification.recipient.clone().unwrap_or_default();
     let record = api.catalog.state().alerts.of(workspace);

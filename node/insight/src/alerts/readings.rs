@@ -59,7 +59,8 @@ pub(super) fn take(
     let watch = Watch::new(record, view);
     let now = observation.now;
     let mut old = record.baselines.clone().unwrap_or_default();
-    let (mut readings, mut baselines) = (Readings::new(), AlertBaselines::default());
+    let mut readings = Readings::new();
+    let mut baselines = AlertBaselines::default();
 
     let mut counts = observation.counts.clone();
     for alert in record.alerts.iter().filter(|a| a.resolved_at.is_none()) {

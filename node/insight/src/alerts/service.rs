@@ -45,7 +45,8 @@ impl AlertsService {
         call: &CallContext,
         request: &v1::PutAlertSettingsRequest,
     ) -> Result<v1::AlertSettingsResponse, Status> {
-        let (space, by) = (workspace(&request.workspace)?, actor(&request.actor)?);
+        let space = workspace(&request.workspace)?;
+        let by = actor(&request.actor)?;
         let missing = || errors::invalid_field("settings", "this field is required");
         let new =
             validate::settings(&self.api, space, request.settings.clone().ok_or_else(missing)?)?;
@@ -78,7 +79,8 @@ impl AlertsService {
         call: &CallContext,
         request: &v1::SendTestAlertRequest,
     ) -> Result<v1::SendTestAlertResponse, Status> {
-        let (api, space) = (&*self.api, workspace(&request.workspace)?);
+        let api = &*self.api;
+        let space = workspace(&request.workspace)?;
         let settings = api.catalog.state().alerts.of(space).settings.clone();
         let recipients = settings.unwrap_or_default().recipients;
         if recipients.is_empty() {
@@ -86,7 +88,8 @@ impl AlertsService {
             return Err(with_reason(Code::FailedPrecondition, "refused", why));
         }
         api.require_sending(space, "the test notification")?;
-        let (content, now) = (&Content::test(api, space), clock::wall().0);
+        let content = &Content::test(api, space);
+        let now = clock::wall().0;
         let send = |(place, to): (usize, v1::AlertRecipient)| async move {
             let id = format!("alert-test-{now}-{place}");
             let sent = tokio::time::timeout_at(call.until, content.send(api, space, &id, &to));

@@ -30,7 +30,8 @@ pub(super) fn advance(
     let fire_after = settings.fire_after_seconds.unwrap_or(FIRE_AFTER_SECONDS);
     let resolve_after = settings.resolve_after_seconds;
     let resolve_after = resolve_after.unwrap_or(RESOLVE_AFTER_SECONDS);
-    let (mut put, mut streaks) = (Vec::new(), Streaks::new());
+    let mut put = Vec::new();
+    let mut streaks = Streaks::new();
     let mut has_lasted = |subject: &Subject, seconds: u32| {
         let since = earlier.get(subject).copied().unwrap_or(now);
         let is_over = now - since >= micros(seconds.into());
@@ -42,7 +43,8 @@ pub(super) fn advance(
 
     let mut firing = BTreeSet::new();
     for old in record.alerts.iter().filter(|a| a.resolved_at.is_none()) {
-        let (mut alert, subject) = (old.clone(), (old.kind(), old.subject.clone()));
+        let mut alert = old.clone();
+        let subject = (old.kind(), old.subject.clone());
         let is_resolved = match readings.get(&subject) {
             None => true,
             // The threshold has been raised to accept this count.
@@ -127,7 +129,8 @@ mod tests {
     /// Runs one check per minute: `P` is a problem, `?` is unclear and `.` is healthy. Returns the minutes at which each alert
     /// fired and resolved.
     fn run(conditions: &str) -> Vec<(i64, Option<i64>)> {
-        let (mut record, mut streaks) = (WorkspaceAlerts::default(), Streaks::new());
+        let mut record = WorkspaceAlerts::default();
+        let mut streaks = Streaks::new();
         let minute = micros(60);
         for (at, letter) in (0..).zip(conditions.chars()) {
             let condition = match letter {

@@ -69,7 +69,8 @@ impl Grain {
 
     /// The number of units from the one that contains `from` to the one that contains `to`.
     pub fn between(self, from: Date, to: Date) -> i32 {
-        let (from, to) = (self.start(from), self.start(to));
+        let from = self.start(from);
+        let to = self.start(to);
         let days = (to - from).get_days();
         let months = i32::from(to.year() - from.year()) * 12 + i32::from(to.month() - from.month());
         match self {
@@ -143,7 +144,8 @@ impl Period {
                     (1900..3000).contains(&day.year()).then_some(Some(day))
                 }
             };
-            let (first, last) = (day(first)?, day(last)?);
+            let first = day(first)?;
+            let last = day(last)?;
             let is_ordered = first.zip(last).is_none_or(|(first, last)| first <= last);
             let basis = Basis::Dates;
             return is_ordered.then_some(Period { first, last, basis });

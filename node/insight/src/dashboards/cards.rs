@@ -58,7 +58,8 @@ fn only_mode(reports: &Value) -> Result<Funnel, String> {
 
 /// Says what the card's period selects, and whether a filter narrows that further.
 fn scope(plan: &Plan) -> String {
-    let (card, period) = (&plan.card, plan.setting.period);
+    let card = &plan.card;
+    let period = plan.setting.period;
     let selected = match (card.period_of(), card.kind) {
         _ if period == Period::default() => period.to_string(),
         (PeriodOf::Events, Kind::Attribution) => format!("converted {period}"),

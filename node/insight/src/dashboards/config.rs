@@ -27,7 +27,8 @@ impl Plan {
     }
 
     pub fn config(&self) -> Value {
-        let (card, setting) = (&self.card, &self.setting);
+        let card = &self.card;
+        let setting = &self.setting;
         let mut config = json!({ "time_zone": setting.zone_name });
         let mut filter = card.filter.clone();
         match (card.kind, card.period_of()) {

@@ -196,13 +196,15 @@ fn one_or_many<'de, D: Deserializer<'de>>(from: D) -> Result<Vec<Value>, D::Erro
 impl Dashboard {
     /// Parses YAML or JSON. [`Dashboard::validate`] checks the cards.
     pub fn read(text: &str) -> Result<Dashboard, String> {
-        let (bytes, limit) = (text.len(), limits::DASHBOARD_BYTES);
+        let bytes = text.len();
+        let limit = limits::DASHBOARD_BYTES;
         if bytes > limit {
             return Err(format!("the dashboard has {bytes} bytes; the limit is {limit}"));
         }
         let dashboard: Dashboard =
             serde_saphyr::from_str(text).map_err(|error| syntax::explain(text, &error))?;
-        let (cards, limit) = (dashboard.cards.len(), limits::DASHBOARD_CARDS);
+        let cards = dashboard.cards.len();
+        let limit = limits::DASHBOARD_CARDS;
         if cards > limit {
             return Err(format!("the dashboard has {cards} cards; the limit is {limit}"));
         }

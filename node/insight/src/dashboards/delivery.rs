@@ -109,7 +109,8 @@ impl Job {
         let pending = report.deliveries.iter();
         let pending = pending.filter(|one| one.progress == Progress::Pending);
         let pending: Vec<String> = pending.map(|one| one.to.clone()).collect();
-        let (report, message) = (&report, &message);
+        let report = &report;
+        let message = &message;
         let each = |to: String| async move {
             if let Err(status) = self.deliver(report, &to, message).await {
                 self.warn(status.message());
@@ -156,7 +157,8 @@ impl Job {
         let Some(message) = claimed else {
             return Ok(());
         };
-        let (workspace, name) = (&self.workspace, &self.name);
+        let workspace = &self.workspace;
+        let name = &self.name;
         let id = format!("dashboard {workspace} {name} {} {to}", report.due_at);
         let (progress, error) = match notify::email(&self.api, workspace, &id, to, message).await {
             Ok(()) => (Progress::Sent, String::new()),
@@ -185,14 +187,16 @@ impl Job {
                 Some(after.change(&self.workspace, &self.name, stored.revision))
             }))
         };
-        let (catalog, kind) = (&self.api.catalog, TextKind::DashboardSchedule);
+        let catalog = &self.api.catalog;
+        let kind = TextKind::DashboardSchedule;
         let changed = catalog.change_texts(kind, ACTOR, limits::DEADLINE_MAX, prepare);
         changed.await.map_err(errors::not_changed)?;
         Ok(edited)
     }
 
     fn warn(&self, error: &str) {
-        let (workspace, dashboard) = (self.workspace.as_str(), self.name.as_str());
+        let workspace = self.workspace.as_str();
+        let dashboard = self.name.as_str();
         tracing::warn!(workspace, dashboard, error, "a scheduled report failed");
     }
 }

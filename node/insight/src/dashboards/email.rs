@@ -93,7 +93,8 @@ impl Body {
             self.table(card);
         }
         for (term, total) in card.terms.iter().zip(cell.iter().flat_map(|c| &c.terms)) {
-            let (name, total) = (&term.name, value(total));
+            let name = &term.name;
+            let total = value(total);
             self.note(&format!("{name}: {}, {total} in total", term.metric));
         }
         for remark in card.warnings.iter().chain(&card.notes) {
@@ -147,7 +148,8 @@ impl Body {
     fn html_row(&mut self, tag: &str, cells: &[String], bar: Option<f64>) {
         self.html += "<tr>";
         for (at, cell) in cells.iter().enumerate() {
-            let (align, cell) = (if at == 0 { "left" } else { "right" }, escape_html(cell));
+            let align = if at == 0 { "left" } else { "right" };
+            let cell = escape_html(cell);
             self.html += &format!(r#"<{tag} align="{align}" style="{CELL_STYLE}">{cell}</{tag}>"#);
         }
         if let Some(width) = bar {

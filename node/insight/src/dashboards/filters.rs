@@ -40,7 +40,8 @@ impl Selection {
 
 /// Checks a dashboard's filters, and returns them with nothing selected.
 pub(super) fn read(dashboard: &Dashboard) -> Result<Vec<Selection>, String> {
-    let (count, limit) = (dashboard.filters.len(), limits::DASHBOARD_FILTERS);
+    let count = dashboard.filters.len();
+    let limit = limits::DASHBOARD_FILTERS;
     if count > limit {
         return Err(format!("the dashboard has {count} filters; the limit is {limit}"));
     }
@@ -79,7 +80,8 @@ pub(super) fn select(
         };
         let values = &mut filters[at].values;
         values.extend(one.values.iter().cloned());
-        let (count, bytes) = (limits::FILTER_VALUES, limits::FILTER_BYTES);
+        let count = limits::FILTER_VALUES;
+        let bytes = limits::FILTER_BYTES;
         if values.len() > count || values.iter().map(String::len).sum::<usize>() > bytes {
             return Err(format!(
                 "too many values are selected in {}; the limit is {count}, with {bytes} bytes in all",
@@ -131,7 +133,8 @@ impl Menu {
         self,
         results: impl Iterator<Item = v1::PathReportResult>,
     ) -> v1::DashboardFilter {
-        let (mut values, mut has_more) = (BTreeSet::new(), self.has_more_sources);
+        let mut values = BTreeSet::new();
+        let mut has_more = self.has_more_sources;
         for result in results {
             let read =
                 |response: v1::PathReportResponse| serde_json::from_str(&response.report).ok();

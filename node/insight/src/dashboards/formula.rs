@@ -51,7 +51,8 @@ pub(super) fn read(card: &Card) -> Result<Option<Formula>, String> {
     let Some(source) = &card.formula else {
         return Ok(None);
     };
-    let (terms, limit) = (card.terms.len(), limits::FORMULA_TERMS);
+    let terms = card.terms.len();
+    let limit = limits::FORMULA_TERMS;
     if terms > limit {
         return Err(format!("the formula has {terms} terms; the limit is {limit}"));
     }

@@ -48,7 +48,8 @@ pub(super) fn signal_types(dashboard: &Dashboard) -> Vec<String> {
 /// Adds the types to dashboards that were saved before feature level 10, without making a new revision.
 pub(super) async fn complete_earlier(service: paths::PathsService) {
     let api: &ApiContext = &service;
-    let (mut owner, mut done) = (OwnerLoop::every(&api.membership, TICK), 0);
+    let mut owner = OwnerLoop::every(&api.membership, TICK);
+    let mut done = 0;
     loop {
         owner.turn().await;
         if !api.catalog.level().has(Feature::Recording) {
@@ -86,7 +87,8 @@ pub(super) async fn complete_earlier(service: paths::PathsService) {
 
 /// A warning if signals that a plan would count have been discarded since its period began.
 pub(super) fn warning(api: &ApiContext, plan: &Plan) -> Option<String> {
-    let (card, setting) = (Some(&plan.card).filter(|card| reads_signals(card))?, &plan.setting);
+    let card = Some(&plan.card).filter(|card| reads_signals(card))?;
+    let setting = &plan.setting;
     let start = start_of(plan);
     let definition = card.paths.as_ref().and_then(|name| {
         let saved = paths::definitions::get(api, &setting.workspace, name).ok()?;
@@ -116,7 +118,8 @@ pub(super) fn expiry_warning(api: &ApiContext, plan: &Plan) -> Option<String> {
 }
 
 fn start_of(plan: &Plan) -> i64 {
-    let (first, zone) = (plan.setting.period.first, &plan.setting.zone);
+    let first = plan.setting.period.first;
+    let zone = &plan.setting.zone;
     let start = first.and_then(|day| day.to_zoned(zone.clone()).ok());
     start.map_or(i64::MIN, |start| start.timestamp().as_microsecond())
 }

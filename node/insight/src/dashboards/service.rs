@@ -91,7 +91,8 @@ impl DashboardsService {
             ..Default::default()
         };
         drafts::validate(&draft, "dashboard")?;
-        let (api, of) = (self.api.clone(), space.to_owned());
+        let api = self.api.clone();
+        let of = space.to_owned();
         let checked = reading(move || {
             let valid = dashboard.validate();
             valid.map_err(|why| errors::invalid_field("text", why))?;
@@ -199,7 +200,8 @@ impl DashboardsService {
         call: CallContext,
         request: v1::SendDashboardRequest,
     ) -> Result<v1::SendDashboardResponse, Status> {
-        let (api, name) = (&self.api, request.name.as_str());
+        let api = &self.api;
+        let name = request.name.as_str();
         let space = workspace(&request.workspace)?;
         let to = recipients::validate(&request.to)?;
         let schedule = stored_schedule(&api.catalog.state(), space, name);
@@ -220,7 +222,8 @@ impl DashboardsService {
         ))
         .await?;
         api.require_sending(space, "the dashboard")?;
-        let (message, now) = (&rendered.message, dashboards::now());
+        let message = &rendered.message;
+        let now = dashboards::now();
         let send = |to: String| async move {
             let id = format!("dashboard {space} {name} {now} {to}");
             let sending = notify::email(api, space, &id, &to, message);
@@ -237,7 +240,8 @@ impl DashboardsService {
         call: &CallContext,
         request: &v1::ScheduleDashboardRequest,
     ) -> Result<v1::ScheduleDashboardResponse, Status> {
-        let (api, name) = (&self.api, request.name.as_str());
+        let api = &self.api;
+        let name = request.name.as_str();
         let space = workspace(&request.workspace)?;
         let by = actor(&request.actor)?;
         let dashboard = dashboards::parse(dashboards::saved(api, space, name)?).await?;

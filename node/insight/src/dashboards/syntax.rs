@@ -13,7 +13,8 @@ pub(super) fn explain(text: &str, error: &Error) -> String {
         _ => false,
     };
     if let Some(found) = document::no_break_space(text).filter(|_| !is_misspelt) {
-        let (line, column) = (found.line, found.column);
+        let line = found.line;
+        let column = found.column;
         return format!("line {line}, column {column}: {}", found.message);
     }
     let place = error.location().map(|at| (at.line(), at.column()));

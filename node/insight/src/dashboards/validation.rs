@@ -186,7 +186,8 @@ impl Card {
     }
 
     fn validate_funnel(&self) -> Result<(), String> {
-        let (steps, limit) = (self.steps.len(), limits::FUNNEL_CARD_STEPS);
+        let steps = self.steps.len();
+        let limit = limits::FUNNEL_CARD_STEPS;
         let least = 1 + usize::from(self.kind == Kind::TimeToConvert);
         require(
             (least..=limit).contains(&steps) && !self.steps.iter().any(Step::is_empty),

@@ -42,7 +42,8 @@ async fn compute(api: &PathsService, workspace: &str, name: &str) -> Result<(), 
     workspaces::require_open(api, workspace)?;
     let dashboard = super::parse(super::saved(api, workspace, name)?).await?;
     let call = CallContext::internal().lasting(limits::DEADLINE_MAX);
-    let (overrides, now) = (Overrides::default(), super::now());
+    let overrides = Overrides::default();
+    let now = super::now();
     let result = super::run(api, &call, workspace, dashboard, overrides, now).await;
     result.map(drop)
 }

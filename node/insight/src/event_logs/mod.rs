@@ -140,7 +140,8 @@ impl Job {
         mut spool: Option<&mut Spool>,
         preview: &mut v1::EventLogPreview,
     ) -> Result<(), String> {
-        let (mut customers, mut types) = (HashSet::new(), BTreeSet::new());
+        let mut customers = HashSet::new();
+        let mut types = BTreeSet::new();
         while let Some(row) = reader.next_row()? {
             if preview.events + preview.rejected == limits::EVENT_LOG_ROWS {
                 return Err("it has more than 500,000 rows: use `sojourn signal import`".to_owned());
@@ -235,7 +236,8 @@ impl Job {
         }
         let mut rows = spool.rows()?;
         let mut next = next_signal(&mut rows)?;
-        let (mut signals, mut bytes) = (Vec::new(), 0);
+        let mut signals = Vec::new();
+        let mut bytes = 0;
         while let Some((customer, mut signal)) = next {
             next = next_signal(&mut rows)?;
             signal.set_history(match &next {

@@ -50,7 +50,8 @@ type Key = (String, String);
 /// Starts a task for each stream while this node owns the catalog.
 pub(super) async fn run(api: Arc<ApiContext>) {
     let mut owner = OwnerLoop::every(&api.membership, POLL).and_on_catalog_changes();
-    let (mut tasks, mut running) = (JoinSet::<Key>::new(), BTreeSet::new());
+    let mut tasks = JoinSet::<Key>::new();
+    let mut running = BTreeSet::new();
     loop {
         owner.turn().await;
         while let Some(ended) = tasks.try_join_next() {
@@ -76,7 +77,8 @@ pub(super) async fn run(api: Arc<ApiContext>) {
 
 /// Delivers one stream until it is deleted, or this node no longer owns the catalog.
 async fn follow(api: &ApiContext, (workspace, name): &Key) {
-    let (mut delivery, mut views) = (Delivery::default(), api.catalog.watch());
+    let mut delivery = Delivery::default();
+    let mut views = api.catalog.watch();
     while api.membership.coordinates() {
         views.mark_unchanged();
         // A deposed owner must not send, and a new one must first apply what its predecessor stored.
@@ -87,7 +89,8 @@ async fn follow(api: &ApiContext, (workspace, name): &Key) {
         let Some(record) = current(&api.catalog.state(), workspace, name) else {
             return;
         };
-        let (read_at, backlog) = (clock::wall().0, delivery.read(api, &record).await);
+        let read_at = clock::wall().0;
+        let backlog = delivery.read(api, &record).await;
         // A handover waits for the cursor to be stored, so that the next owner repeats nothing.
         let Some(sending) = api.membership.start_notice() else {
             return;
@@ -167,7 +170,8 @@ impl Delivery {
             0 => limits::STREAM_BATCH_DEFAULT,
             size => size,
         };
-        let (mut has_advanced, until) = (false, Instant::now() + ROUND);
+        let mut has_advanced = false;
+        let until = Instant::now() + ROUND;
         let mut expired = self.expired_period(&backlog, read_at);
         while Instant::now() < until && (expired.is_some() || !backlog.ready.is_empty()) {
             if let Some(at) = self.not_before.filter(|at| *at <= until) {
@@ -199,10 +203,12 @@ impl Delivery {
 
     /// Makes one request, and returns whether the endpoint accepted it.
     async fn post(&mut self, api: &ApiContext, record: &CatalogEventStream, batch: &Batch) -> bool {
-        let (endpoint, request) = (endpoint(api, record), notice(body(record, batch)));
+        let endpoint = endpoint(api, record);
+        let request = notice(body(record, batch));
         let started = Instant::now();
         let sent = notify::endpoint(api, &record.workspace, &endpoint.name, &request).await;
-        let (progress, at) = (&mut self.progress, clock::wall().0);
+        let progress = &mut self.progress;
+        let at = clock::wall().0;
         let spacing =
             (endpoint.rate > 0.0).then(|| Duration::try_from_secs_f64(1.0 / endpoint.rate));
         let spacing = spacing.map(|gap| gap.unwrap_or(LONGEST_ASKED).min(LONGEST_ASKED));
@@ -225,7 +231,8 @@ impl Delivery {
 
     /// The unreported period in which undelivered events may have expired without leaving a trace.
     fn expired_period(&self, backlog: &Backlog, now: i64) -> Option<EventStreamGap> {
-        let (progress, horizon) = (&self.progress, backlog.complete_since);
+        let progress = &self.progress;
+        let horizon = backlog.complete_since;
         let since = progress.complete_until.max(progress.gap_reported_until);
         // The horizon keeps moving. With a margin, a gap stays the same between retries and while the stream catches up.
         let until = horizon + (now - horizon).max(0) / 1_000;
@@ -243,7 +250,8 @@ impl Delivery {
                 break;
             }
             if change.expired && change.at > self.progress.gap_reported_until {
-                let (since, until) = (change.at, change.at);
+                let since = change.at;
+                let until = change.at;
                 let gap = batch.gap.get_or_insert(EventStreamGap { since, until });
                 (gap.since, gap.until) = (gap.since.min(since), gap.until.max(until));
             }
@@ -309,7 +317,8 @@ impl Delivery {
         let catalog = &api.catalog;
         let changed = catalog.change_unviewed(ACTOR, limits::DEADLINE, |_| Ok(Some(change)));
         if let Err(error) = changed.await {
-            let (workspace, stream) = (&record.workspace, &record.name);
+            let workspace = &record.workspace;
+            let stream = &record.name;
             tracing::warn!(workspace, stream, %error, "an event stream's cursor could not be stored");
         }
     }
@@ -356,7 +365,8 @@ fn body(record: &CatalogEventStream, batch: &Batch) -> Vec<u8> {
     });
     let gap = gap.iter().map(String::as_bytes);
     let events: Vec<&[u8]> = gap.chain(batch.events.iter().map(|e| &e[..])).collect();
-    let (workspace, stream) = (json!(record.workspace), json!(record.name));
+    let workspace = json!(record.workspace);
+    let stream = json!(record.name);
     let head =
         format!(r#"{{"type":"stream.events","workspace":{workspace},"stream":{stream},"events":["#);
     [head.into_bytes(), events.join(&b','), b"]}".to_vec()].concat()

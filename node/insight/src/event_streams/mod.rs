@@ -64,11 +64,13 @@ impl StreamsService {
         request: &v1::PutEventStreamRequest,
     ) -> Result<v1::EventStreamResponse, Status> {
         let api = &*self.api;
-        let (space, by) = (workspace(&request.workspace)?, actor(&request.actor)?);
+        let space = workspace(&request.workspace)?;
+        let by = actor(&request.actor)?;
         let settings = validate::settings(api, space, request.stream.clone())?;
         self.require_export(call, space)?;
         let obstacle = validate::obstacle(api, space, &settings.endpoint);
-        let (name, now) = (settings.name.clone(), clock::wall().0);
+        let name = settings.name.clone();
+        let now = clock::wall().0;
         let exists = api.catalog.state().event_streams.get(space, &name).is_some();
         let origin = if exists || rehearsal::is_active() {
             Vec::new()
@@ -124,7 +126,8 @@ impl StreamsService {
         call: &CallContext,
         request: &v1::ChangeEventStreamRequest,
     ) -> Result<v1::DeleteEventStreamResponse, Status> {
-        let (space, by) = (workspace(&request.workspace)?, actor(&request.actor)?);
+        let space = workspace(&request.workspace)?;
+        let by = actor(&request.actor)?;
         let mut deleted = false;
         let changed = self.api.catalog.change(by, call.left(), |state| {
             let record = state.event_streams.get(space, &request.name);
@@ -147,7 +150,8 @@ impl StreamsService {
         call: &CallContext,
         request: &v1::ChangeEventStreamRequest,
     ) -> Result<v1::EventStreamResponse, Status> {
-        let (space, by) = (workspace(&request.workspace)?, actor(&request.actor)?);
+        let space = workspace(&request.workspace)?;
+        let by = actor(&request.actor)?;
         let pause = |record: &mut CatalogEventStream| record.paused = true;
         self.change(call, (space, &request.name), by, &pause).await
     }
@@ -157,7 +161,8 @@ impl StreamsService {
         call: &CallContext,
         request: &v1::ChangeEventStreamRequest,
     ) -> Result<v1::EventStreamResponse, Status> {
-        let (space, by) = (workspace(&request.workspace)?, actor(&request.actor)?);
+        let space = workspace(&request.workspace)?;
+        let by = actor(&request.actor)?;
         self.response(space, &request.name)?;
         self.require_export(call, space)?;
         let resume = |record: &mut CatalogEventStream| record.paused = false;
@@ -169,7 +174,8 @@ impl StreamsService {
         call: &CallContext,
         request: &v1::RewindEventStreamRequest,
     ) -> Result<v1::EventStreamResponse, Status> {
-        let (space, by) = (workspace(&request.workspace)?, actor(&request.actor)?);
+        let space = workspace(&request.workspace)?;
+        let by = actor(&request.actor)?;
         let found = self.response(space, &request.name)?.stream;
         self.require_export(call, space)?;
         let created_at = found.map_or(0, |info| info.created_at);
@@ -221,7 +227,8 @@ impl StreamsService {
 
     /// The events identify customers, so whoever has them sent must be allowed to download customers.
     fn require_export(&self, call: &CallContext, space: &str) -> Result<(), Status> {
-        let (caller, access) = (&call.caller, self.api.catalog.access());
+        let caller = &call.caller;
+        let access = self.api.catalog.access();
         caller.require(&access, Permission::ExecutionsRead, space)?;
         downloads::require(&self.api, caller, space)
     }

@@ -68,7 +68,9 @@ pub(super) async fn read(
         Box::pin(shard::events(api, call, request))
     });
     let responses: Vec<_> = asked.buffered(CONCURRENT_SHARDS).collect().await;
-    let (mut backlog, mut pages, mut rest) = (Backlog::default(), Vec::new(), Vec::new());
+    let mut backlog = Backlog::default();
+    let mut pages = Vec::new();
+    let mut rest = Vec::new();
     let mut merges: BTreeMap<u16, Vec<v1::StreamMerge>> = BTreeMap::new();
     for (number, response) in responses.into_iter().enumerate() {
         let page = response.unwrap_or_else(|status| {
@@ -148,7 +150,8 @@ mod tests {
             merges,
             ..Default::default()
         };
-        let (customer, revision) = (7, 1);
+        let customer = 7;
+        let revision = 1;
         // The customer left shard 0 at index 5. The clock of shard 1 is behind.
         let departures = Departures::from([((customer, revision), (0, 5))]);
         for (read_up_to, expected) in [(9, vec![10, 90, 20, 30]), (4, vec![10, 90])] {

@@ -88,7 +88,8 @@ async fn measure(
     experiment: &v1::Experiment,
     expressions: &[String],
 ) -> Result<Vec<v1::ExperimentPeriod>, Status> {
-    let (split, mut periods) = (&experiment.split, experiment.periods.clone());
+    let split = &experiment.split;
+    let mut periods = experiment.periods.clone();
     let metrics = |period| of_period(journey, split, period).to_vec();
     let metrics: Vec<Vec<Metric>> = experiment.periods.iter().map(metrics).collect();
     let found = assigned(paths, call, space, &journey.name, split, expressions).await?;

@@ -109,7 +109,8 @@ fn validate(
     {
         return invalid("until", "the period must end after it starts");
     }
-    let (journeys, types) = (&mut selection.journeys, &mut selection.types);
+    let journeys = &mut selection.journeys;
+    let types = &mut selection.types;
     for (field, names) in [("journeys", journeys), ("types", types)] {
         names.sort();
         names.dedup();

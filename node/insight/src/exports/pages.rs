@@ -35,10 +35,12 @@ pub(super) async fn read(
     mut cursor: Cursor,
     size: u32,
 ) -> Result<Page, Status> {
-    let (shards, until) = (api.shards.count(), shard::page_deadline(call));
+    let shards = api.shards.count();
+    let until = shard::page_deadline(call);
     let exported_at = v1::Value { kind: Some(v1::value::Kind::Timestamp(cursor.end.exported_at)) };
     let mut rows = Vec::new();
-    let (mut max_rows, mut max_bytes) = (size, limits::EXPORT_PAGE_BYTES);
+    let mut max_rows = size;
+    let mut max_bytes = limits::EXPORT_PAGE_BYTES;
     loop {
         let number = shard_of(cursor.place.customer, shards).0;
         let request = v1::ListShardRowsRequest {

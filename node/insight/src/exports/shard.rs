@@ -84,7 +84,8 @@ pub(crate) async fn rows(
     call: CallContext,
     request: v1::ListShardRowsRequest,
 ) -> Result<v1::ListShardRowsResponse, Status> {
-    let (method, until) = (rpc::exports::ListShardRows, page_deadline(&call));
+    let method = rpc::exports::ListShardRows;
+    let until = page_deadline(&call);
     at_owner(api, call, method, request, move |shard, request| {
         export::shard_rows(&shard.context, request, || Instant::now() >= until)
     })

@@ -83,7 +83,8 @@ impl PathCache {
         let table = match best.map(|(at, _)| at) {
             Some(at) => all.remove(at).1,
             None => {
-                let (mut needs, mut has_extras) = (needs.clone(), false);
+                let mut needs = needs.clone();
+                let mut has_extras = false;
                 all.retain(|(_, other)| {
                     let is_taken_over = other.key == *key && !narrow && needs.widen(&other.needs);
                     has_extras |= is_taken_over && other.has_extras;
@@ -93,7 +94,8 @@ impl PathCache {
                 if has_room && key.fallback.is_none() {
                     has_extras |= extras::add(&mut needs, &catalogue.types(&key.workspace));
                 }
-                let (workspace, columns) = (key.workspace.as_str(), needs.columns.len());
+                let workspace = key.workspace.as_str();
+                let columns = needs.columns.len();
                 tracing::debug!(workspace, columns, "loading an event table");
                 let table = Arc::new(Table::new(key.clone(), needs, has_extras));
                 tokio::spawn(expire(Arc::downgrade(&self.tables), Arc::downgrade(&table)));

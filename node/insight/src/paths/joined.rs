@@ -135,9 +135,11 @@ fn concatenate(
         (is_continuation(trace), trace.hash == home.hash, first_time(trace))
     });
     let (_, first) = pieces.first().filter(|(_, trace)| !is_continuation(trace))?;
-    let (version, is_execution) = (first.version, !first.execution.is_empty());
+    let version = first.version;
+    let is_execution = !first.execution.is_empty();
     let mut steps: Vec<Step> = Vec::new();
-    let (mut changes, mut ended_at) = (Vec::new(), None);
+    let mut changes = Vec::new();
+    let mut ended_at = None;
     for (shard, piece) in pieces {
         for mut step in steps_with(&piece.trace, with_start) {
             step.activity = names.translate(shards, shard, step.activity, home.shard);

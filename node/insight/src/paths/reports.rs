@@ -118,7 +118,8 @@ fn authorize(
     if request.audience.is_empty() {
         return Ok(());
     }
-    let (access, caller) = (api.catalog.access(), &call.caller);
+    let access = api.catalog.access();
+    let caller = &call.caller;
     let allowed = caller.require(&access, Permission::ExecutionsRead, space);
     allowed.map_err(|status| refused(api, caller, rpc, space, status))
 }

@@ -142,7 +142,9 @@ impl Table {
         let refreshed = async {
             let state = self.state.clone().lock_owned().await;
             let (sender, result) = oneshot::channel();
-            let (table, api, call) = (self.clone(), api.clone(), *call);
+            let table = self.clone();
+            let api = api.clone();
+            let call = *call;
             tokio::spawn(async move {
                 let is_wanted = || {
                     !api.closing.is_cancelled() && (!sender.is_closed() || api.cache.holds(&table))
@@ -187,7 +189,8 @@ impl Table {
         let Ok((mut state, coverage)) = self.read(api, call, state, is_wanted).await else {
             return false;
         };
-        let (table, catalog) = (self.clone(), api.catalog.newest());
+        let table = self.clone();
+        let catalog = api.catalog.newest();
         let scrubbed = background::run(move || {
             table.logs.update_all(table.contents(&state, &catalog));
             state.records.prune();
@@ -264,7 +267,8 @@ impl Table {
                 })
                 .await?;
             }
-            let (percent, bytes) = (percent_read(&paging, count), state.records.bytes());
+            let percent = percent_read(&paging, count);
+            let bytes = state.records.bytes();
             state.paging = paging;
             self.percent_read.store(percent, Relaxed);
             self.record_bytes.store(bytes, Relaxed);
@@ -321,7 +325,8 @@ impl Table {
         let snapshots = match known {
             Some(snapshots) => snapshots,
             None => {
-                let (table, catalog) = (self.clone(), api.catalog.newest());
+                let table = self.clone();
+                let catalog = api.catalog.newest();
                 background::run(move || {
                     let contents = table.contents(&state, &catalog);
                     let logs = wanted.into_iter().map(|one| table.logs.build(one, contents));

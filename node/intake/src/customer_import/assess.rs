@@ -152,7 +152,8 @@ pub(super) fn assess(
     row: &v1::ImportedCustomer,
 ) -> Result<v1::ImportResult, Status> {
     let CustomerKey { hash, workspace, key } = customer;
-    let (view, now) = (shard.view(), clock::wall());
+    let view = shard.view();
+    let now = clock::wall();
     let space = view.workspace_or_empty(workspace);
     let (bucket, _) = read::bucket(shard, *hash).map_err(|e| unreadable(&e))?;
     let state = customer_of(&bucket, workspace, key).filter(|state| !state.is_tombstone());

@@ -50,7 +50,8 @@ impl ImportService {
         call: CallContext,
         mut request: v1::ImportCustomersRequest,
     ) -> Result<v1::ImportCustomersResponse, Status> {
-        let (space, rows) = (workspace(&request.workspace)?, &request.customers);
+        let space = workspace(&request.workspace)?;
+        let rows = &request.customers;
         let is_too_large = rows.len() > limits::BATCH_SIGNALS
             || request.encoded_len() > limits::PAGE_BYTES
             || rows.iter().any(|row| row.opt_outs.len() > OPT_OUTS);
@@ -69,7 +70,8 @@ impl ImportService {
                 IMPORT_SOURCE,
             )?;
         }
-        let (started, rows) = (clock::wall().0, &mut request.customers);
+        let started = clock::wall().0;
+        let rows = &mut request.customers;
         if !call.forwarded {
             self.cover_other_keys(space, rows).await;
         }
@@ -116,11 +118,13 @@ impl ImportService {
         }
         let mut results = vec![v1::ImportResult::default(); rows.len()];
         let mut shards: BTreeMap<u16, Vec<Located>> = BTreeMap::new();
-        let (mut seen, mut repeats) = (HashSet::new(), Vec::new());
+        let mut seen = HashSet::new();
+        let mut repeats = Vec::new();
         for (index, (row, key)) in rows.iter().zip(keys.clone()).enumerate() {
             match key {
                 Ok(key) => {
-                    let (customer, mut row) = (CustomerKey::new(space, key), row.clone());
+                    let customer = CustomerKey::new(space, key);
+                    let mut row = row.clone();
                     if call.forwarded {
                         row.identifiers.remove(0);
                     } else if !row.attributes.is_empty() && !seen.insert(customer.clone()) {
@@ -210,7 +214,8 @@ impl ImportService {
             v1::ImportCustomersRequest { workspace: space.to_owned(), customers, dry_run: true };
         let rows = Arc::new(rows);
         let here = |shard: Arc<Shard>, _: ReadFreshness| {
-            let (api, rows) = (self.api.clone(), rows.clone());
+            let api = self.api.clone();
+            let rows = rows.clone();
             reading(move || {
                 let results = rows
                     .iter()
@@ -256,7 +261,8 @@ impl ImportService {
         results: &mut [v1::ImportResult],
     ) -> Result<(), Status> {
         use v1::item_result::Result::{Error, Receipt};
-        let (mut signals, mut sent) = (Vec::new(), Vec::new());
+        let mut signals = Vec::new();
+        let mut sent = Vec::new();
         #[expect(clippy::disallowed_methods, reason = "simulations do not run the API")]
         let request_id: u64 = rand::random();
         for (row, result) in rows.iter().zip(results) {

@@ -184,7 +184,8 @@ impl Intake {
 
     /// An ID that no other request has.
     pub fn unique_id(&self) -> String {
-        let (now, number) = (clock::wall().0, self.api.deliveries.number());
+        let now = clock::wall().0;
+        let number = self.api.deliveries.number();
         format!("{}-{now}-{number}", self.api.topology.me)
     }
 
@@ -393,7 +394,8 @@ impl Intake {
     ) -> (Delivered, Vec<Option<i64>>) {
         let is_batch = items.is_batch;
         let mut results = Vec::with_capacity(items.items.len());
-        let (mut signals, mut repeatable) = (Vec::new(), Vec::new());
+        let mut signals = Vec::new();
+        let mut repeatable = Vec::new();
         let mut records = RecordEvents::default();
         for (index, item) in items.items.into_iter().enumerate() {
             let key = item.event.as_ref().ok().and_then(|e| e.signal.identifiers.first());
@@ -469,7 +471,9 @@ impl Intake {
         let mut first_seen = vec![None; results.len()];
         let mut signals = signals.into_iter().peekable();
         while signals.peek().is_some() {
-            let (mut indexes, mut chunk, mut bytes) = (Vec::new(), Vec::new(), 0);
+            let mut indexes = Vec::new();
+            let mut chunk = Vec::new();
+            let mut bytes = 0;
             while chunk.len() < limits::BATCH_SIGNALS
                 && bytes < CHUNK_BYTES
                 && let Some((index, signal)) = signals.next()

@@ -75,7 +75,8 @@ impl Intake {
     }
 
     fn entry(&self, original: Original, results: &[EventResult], reason: String) -> KeptEvent {
-        let (mut request, id) = (original.request, original.id);
+        let mut request = original.request;
+        let id = original.id;
         let headers = &mut request.headers;
         headers.retain(|name, _| !name.ends_with("authorization"));
         let mut fingerprint = Xxh3::new();
@@ -83,7 +84,9 @@ impl Intake {
         fingerprint.update(&request.body);
         let numbered = (0u32..).zip(results);
         let dropped = numbered.filter_map(|(index, result)| result.is_dropped().then_some(index));
-        let (base, path, query) = (&self.api.public_url, &request.path, &request.query);
+        let base = &self.api.public_url;
+        let path = &request.path;
+        let query = &request.query;
         KeptEvent {
             fingerprint: fingerprint.digest(),
             at: self.arrived_at,
@@ -137,7 +140,8 @@ pub(super) async fn get(
     let Some(data) = state.hook_data.get(space, &request.name) else {
         return Ok(v1::GetHookEventsResponse::default());
     };
-    let (mut latest_dropped, mut latest_waiting) = (latest(&data.dropped), latest(&data.waiting));
+    let mut latest_dropped = latest(&data.dropped);
+    let mut latest_waiting = latest(&data.waiting);
     if !call.caller.may_see_quotes(&state.access, space) {
         let all = latest_dropped.iter_mut().chain(&mut latest_waiting);
         all.for_each(quotes::hide_event);
@@ -161,7 +165,8 @@ pub(super) async fn discard(
     call: &CallContext,
     request: &v1::DiscardHookEventsRequest,
 ) -> Result<v1::DiscardHookEventsResponse, Status> {
-    let (space, by) = (workspace(&request.workspace)?, actor(&request.actor)?);
+    let space = workspace(&request.workspace)?;
+    let by = actor(&request.actor)?;
     api.found(space, &request.name)?;
     let mut discarded = 0;
     let prepare = |state: &CatalogState| {

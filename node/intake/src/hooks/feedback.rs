@@ -87,7 +87,8 @@ pub(super) fn start(
     hook: &CatalogHook,
     opt_outs: &[Numbered],
 ) -> impl Future<Output = Vec<usize>> + use<> {
-    let (mut positions, mut reports) = (Vec::new(), Vec::new());
+    let mut positions = Vec::new();
+    let mut reports = Vec::new();
     for (position, opt_out) in opt_outs {
         if let Some(report) = Report::of(opt_out)
             && service.api.require(Feature::MessageRecords).is_ok()
@@ -102,7 +103,8 @@ pub(super) fn start(
     let permit =
         waiting.try_acquire_many_owned(reports.len() as u32).ok().filter(|_| !reports.is_empty());
     let task = permit.map(|permit| {
-        let (service, hook) = (service.clone(), hook.clone());
+        let service = service.clone();
+        let hook = hook.clone();
         tokio::spawn(async move {
             let _permit = permit;
             let recording = Box::pin(record_all(&service, &hook, reports));
@@ -210,7 +212,8 @@ impl Report {
         api: &Arc<ApiContext>,
         workspace: &str,
     ) -> Result<Vec<Identifier>, Status> {
-        let (customers, mut keys) = (CustomersService::from(api.clone()), Vec::new());
+        let customers = CustomersService::from(api.clone());
+        let mut keys = Vec::new();
         let mut request = v1::ListCustomersRequest {
             workspace: workspace.to_owned(),
             search: self.address.clone(),
@@ -346,7 +349,8 @@ impl Report {
 
     /// The signal for the email's record, and the common one if the hook asks for it.
     fn signals(&self, email: Option<Email>) -> Vec<v1::Signal> {
-        let (kind, mut data) = (self.kind(), json!({ "to": self.address }));
+        let kind = self.kind();
+        let mut data = json!({ "to": self.address });
         if !self.is_complaint {
             data["hard"] = json!(true);
             data["error"] = String::from_iter(self.opt_out.note.chars().take(NOTE_CHARS)).into();

@@ -121,7 +121,8 @@ fn merge(all: &mut v1::GetHookResponse, other: v1::GetHookResponse) {
 impl HooksService {
     /// The URL and the write key that a sender needs; a plain hook has no write key.
     fn credentials(&self, hooks: &Hooks, hook: &CatalogHook, generation: u32) -> (String, String) {
-        let (token, base) = (hooks.token(hook, generation), &self.api.public_url);
+        let token = hooks.token(hook, generation);
+        let base = &self.api.public_url;
         let settings = definition(hook);
         match settings.write_key {
             Some(_) => (base.clone(), token),
@@ -152,7 +153,8 @@ impl HooksService {
             self.api.require(Feature::SignUps)?;
         }
         self.authorize_merges(&call, &request).await?;
-        let (here, needs) = (|| self.save(&call, &request), Some(Feature::Hooks));
+        let here = || self.save(&call, &request);
+        let needs = Some(Feature::Hooks);
         at_catalog_owner(&self.api, &call, rpc::hooks::Put, needs, &request, here).await
     }
 
@@ -162,7 +164,8 @@ impl HooksService {
         call: &CallContext,
         request: &v1::PutHookRequest,
     ) -> Result<(), Status> {
-        let (space, state) = (workspace(&request.workspace)?, self.api.catalog.state());
+        let space = workspace(&request.workspace)?;
+        let state = self.api.catalog.state();
         let allowed = call.caller.require(&state.access, Permission::ExecutionsOverride, space);
         let (Err(refusal), Some(hook)) = (allowed, request.hook.clone()) else {
             return Ok(());

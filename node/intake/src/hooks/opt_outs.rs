@@ -193,7 +193,9 @@ impl<'a> Recorder<'a> {
 
     /// Applies opt-outs to the results of their earlier searches, and returns those that still need a search.
     async fn reuse_searches<'o>(&mut self, opt_outs: Vec<&'o Numbered>) -> Vec<&'o Numbered> {
-        let (mut known, mut unknown, mut found) = (Vec::new(), Vec::new(), Vec::new());
+        let mut known = Vec::new();
+        let mut unknown = Vec::new();
+        let mut found = Vec::new();
         for one in opt_outs {
             match self.searched.found(self.hook, &one.1) {
                 Some(keys) => known.push((one, keys)),
@@ -225,7 +227,8 @@ impl<'a> Recorder<'a> {
 
     /// Lists the addresses that searches find, and returns the opt-outs whose search failed or ran out of time.
     async fn search_all(&mut self, opt_outs: &[&Numbered], sender_waits: bool) -> Vec<Numbered> {
-        let (mut unfinished, mut failed) = (Vec::new(), Vec::new());
+        let mut unfinished = Vec::new();
+        let mut failed = Vec::new();
         for (position, &one) in opt_outs.iter().enumerate() {
             // Each attempt from the backlog completes one search, however long that takes.
             let until = (sender_waits || position > 0).then_some(self.search_until);

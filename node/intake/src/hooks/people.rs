@@ -68,7 +68,9 @@ impl Intake {
         if people(items).next().is_none() {
             return Ok(Vec::new());
         }
-        let (settings, mut arrivals, mut followers) = (self.identity(), Vec::new(), Vec::new());
+        let settings = self.identity();
+        let mut arrivals = Vec::new();
+        let mut followers = Vec::new();
         for (index, item) in items.items.iter_mut().enumerate() {
             let event = item.event.as_mut().ok();
             if let Some(mut follower) =
@@ -120,7 +122,8 @@ impl<'a> Follower<'a> {
     }
 
     async fn customer(&self, key: &Identifier) -> Result<Customer, Status> {
-        let (intake, call) = (self.intake, CallContext::internal());
+        let intake = self.intake;
+        let call = CallContext::internal();
         let found = resolve(&intake.api, &call, &intake.hook.workspace, key).await?;
         Ok(found.unwrap_or_else(|| Customer::new(key.clone())))
     }
@@ -140,7 +143,8 @@ impl<'a> Follower<'a> {
         if self.predates_erasure() || self.settings.is_junk(from) || self.settings.is_junk(into) {
             return Ok(());
         }
-        let (intake, signal) = (self.intake, &self.event.signal);
+        let intake = self.intake;
+        let signal = &self.event.signal;
         let is_duplicate = self.person.duplicates.contains(from);
         let cause = LinkCause::Signal {
             source: signal.source.clone(),
@@ -166,7 +170,9 @@ impl<'a> Follower<'a> {
     }
 
     fn add_identifiers(&mut self, index: usize) -> Option<Arrival> {
-        let (time, person, signal) = (self.time(), &self.person, &mut self.event.signal);
+        let time = self.time();
+        let person = &self.person;
+        let signal = &mut self.event.signal;
         let address = person.email.as_ref().filter(|_| address_of(signal).is_none())?;
         signal.identifiers.push(identifier_to(address));
         Some(Arrival::at(index, &person.id, address.value.clone(), time))
@@ -182,7 +188,8 @@ impl<'a> Follower<'a> {
         let is_linked = self.settings.is_linkable(&id);
         let mut addresses = Vec::new();
         for (from, into) in pairs {
-            let (theirs, ours) = (self.customer(from).await?, self.customer(into).await?);
+            let theirs = self.customer(from).await?;
+            let ours = self.customer(into).await?;
             let refusal = if is_linked {
                 sojourn_journey::linking::were_unlinked(&ours, &theirs)
             } else {
@@ -225,7 +232,8 @@ impl<'a> Follower<'a> {
     /// Joins the customers of the event's ID and address where the signal alone would leave one person split, and says
     /// from when the address counts.
     async fn follow_address(&mut self) -> Result<(), Status> {
-        let (settings, id) = (self.settings, self.person.id.clone());
+        let settings = self.settings;
+        let id = self.person.id.clone();
         let address = address_of(&self.event.signal).filter(|one| settings.is_linkable(one));
         let is_personal = settings.is_linkable(&id) && !settings.shared.contains(&id.name);
         let Some(address) = address.filter(|_| is_personal) else {

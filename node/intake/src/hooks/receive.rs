@@ -118,7 +118,8 @@ async fn handle(
         let why = answer::why_unreadable(&rejection);
         Refusal::new(rejection.status(), Outcome::Unreadable, why)
     })?;
-    let (api, hook) = (intake.api.clone(), intake.hook.clone());
+    let api = intake.api.clone();
+    let hook = intake.hook.clone();
     let document = intake.settings.document.clone();
     let (request, parsed) = decode(&intake.api, move || {
         let encoding = request.header("content-encoding");
@@ -215,7 +216,8 @@ async fn with_document(
         Ok((request, scope))
     })
     .await?;
-    let (mut request, mut scope) = (request, scope);
+    let mut request = request;
+    let mut scope = scope;
     if let Some(reply) = definition.handshake(&scope) {
         return Ok(Handled::Handshake(reply));
     }
@@ -241,7 +243,8 @@ async fn with_document(
         }
         intake.is_verified = true;
     }
-    let (name, answer) = (intake.settings.name.clone(), definition.answer.clone());
+    let name = intake.settings.name.clone();
+    let answer = definition.answer.clone();
     deliver::blocking(move || {
         let _permit = permit;
         Ok(Handled::Events {

@@ -138,7 +138,8 @@ impl Intake {
                 results[one.index].defer(&status);
             }
         }
-        let (mut places, mut events) = (Vec::new(), Vec::new());
+        let mut places = Vec::new();
+        let mut events = Vec::new();
         // The sender will repeat the request, and a link that is still missing could change where these go.
         let is_interrupted = results.iter().any(EventResult::asks_for_retry);
         for one in unrouted.into_iter().filter(|_| !is_interrupted) {
@@ -178,7 +179,8 @@ impl Intake {
     ) -> Result<(), Status> {
         let mut records = Vec::new();
         for one in linking {
-            let (result, view) = (&results[one.index], self.api.catalog.newest());
+            let result = &results[one.index];
+            let view = self.api.catalog.newest();
             let identity = view.identity(&self.hook.workspace);
             let customer = match customer_key(identity, &one.identifiers) {
                 _ if result.is_erased() => None,
@@ -230,7 +232,9 @@ impl Intake {
         events: &[Routed],
         are_repeatable: &[bool],
     ) -> Vec<EventResult> {
-        let (mut signals, mut sent, mut counts) = (Vec::new(), Vec::new(), Vec::new());
+        let mut signals = Vec::new();
+        let mut sent = Vec::new();
+        let mut counts = Vec::new();
         let mut repeatable = Vec::new();
         let mut given = Vec::new();
         for (index, (event, links)) in events.iter().enumerate() {

@@ -48,7 +48,8 @@ pub(crate) fn register(registry: &mut Registry<'_>) -> HooksService {
 
     registry.add_job(Job::restartable("hook_opt_outs", &service, opt_outs::retry_backlog));
     registry.add_job(Job::restartable("hook_waiting_events", &service, records::deliver_waiting));
-    let (deliveries, searched) = (service.deliveries.clone(), service.searched.clone());
+    let deliveries = service.deliveries.clone();
+    let searched = service.searched.clone();
     registry.caches.add(move |workspace| {
         deliveries.erase(workspace);
         searched.erase(workspace);

@@ -237,7 +237,8 @@ async fn read(
         };
         Refusal::new(rejection.status(), Outcome::Unreadable, why)
     });
-    let (shared, headers) = (api.clone(), headers.clone());
+    let shared = api.clone();
+    let headers = headers.clone();
     decode(api, move || {
         let api = &shared;
         let unreadable = |refusal: Refusal| match key.as_deref().map(|key| find(api, key)) {

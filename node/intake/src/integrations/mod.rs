@@ -87,7 +87,8 @@ impl IntegrationsService {
         name: &str,
         record: Record,
     ) -> Result<v1::IntegrationOverrides, Status> {
-        let (hook, endpoint) = (self.hook(space, name), self.endpoint(space, name));
+        let hook = self.hook(space, name);
+        let endpoint = self.endpoint(space, name);
         blocking(move || overrides::find(&record, hook, endpoint)).await
     }
 
@@ -158,11 +159,13 @@ impl IntegrationsService {
     }
 
     async fn describe(&self, saved: &CatalogDraft) -> Result<v1::Integration, Status> {
-        let (space, name) = (&saved.workspace, &saved.journey);
+        let space = &saved.workspace;
+        let name = &saved.journey;
         let record = Record::of(saved);
         let endpoint = self.endpoint(space, name).filter(|_| record.outgoing);
         let hook = self.hook(space, name).filter(|_| record.incoming);
-        let (incoming, outgoing) = (hook.is_some(), endpoint.is_some());
+        let incoming = hook.is_some();
+        let outgoing = endpoint.is_some();
         let overrides = self.overrides(space, name, record.clone()).await?;
         let endpoint = endpoint.unwrap_or_default();
         let mut credentials = endpoint.credentials;

@@ -200,7 +200,8 @@ impl IntegrationsService {
         call: &CallContext,
         request: &v1::PutIntegrationRequest,
     ) -> Result<v1::PutIntegrationResponse, Status> {
-        let (space, name) = (workspace(&request.workspace)?, request.name.as_str());
+        let space = workspace(&request.workspace)?;
+        let name = request.name.as_str();
         let by = actor(&request.actor)?;
         Identifier::new(name, "x").map_err(|why| errors::invalid_field("name", why))?;
         let before = self.saved(space, name).map(|saved| Record::of(&saved));
@@ -209,7 +210,8 @@ impl IntegrationsService {
             super::outdated::adapt(&self.api, &mut record.files, before.as_ref());
         }
         let before = before.unwrap_or_default();
-        let (hook, endpoint) = (self.hook(space, name), self.endpoint(space, name));
+        let hook = self.hook(space, name);
+        let endpoint = self.endpoint(space, name);
         for (what, is_taken) in [
             ("a hook", record.incoming && !before.incoming && hook.is_some()),
             ("an endpoint", record.outgoing && !before.outgoing && endpoint.is_some()),

@@ -72,7 +72,8 @@ impl SignalsService {
         call: CallContext,
         request: v1::SendRequest,
     ) -> Result<v1::SendResponse, Status> {
-        let (workspace, mut signal) = (request.workspace, request.signal);
+        let workspace = request.workspace;
+        let mut signal = request.signal;
         if let Some(signal) = &mut signal {
             call.add_trace(signal);
         }
@@ -130,7 +131,8 @@ impl SignalsService {
         };
         let window = Arc::new(Semaphore::new(places));
         let bytes = Arc::new(Semaphore::new(most_bytes));
-        let (reader_window, reader_acks) = (window.clone(), acks_tx.clone());
+        let reader_window = window.clone();
+        let reader_acks = acks_tx.clone();
         tokio::spawn(async move {
             let closing = &api.closing;
             let mut access = SourceCheck::new(&api, &opened, operation);

@@ -218,7 +218,8 @@ fn first_events(
         PlanPart::Enter { journey, version, instance, run, stage, .. } if journey == name => {
             let start =
                 Start { version: *version, instance: instance.clone(), run: *run, stage: *stage };
-            let (compiled, moment) = (space.version(name, *version)?, Moment::of(signal, now));
+            let compiled = space.version(name, *version)?;
+            let moment = Moment::of(signal, now);
             Some(enter::start(&compiled, start, &plan.customer, signal, moment))
         }
         _ => None,

@@ -31,7 +31,8 @@ pub(super) async fn parse(
     api: &ApiContext,
     text: &str,
 ) -> Result<Result<Arc<Audience>, Vec<v1::Problem>>, Status> {
-    let (text, rules) = (text.to_owned(), api.catalog.state().rules());
+    let text = text.to_owned();
+    let rules = api.catalog.state().rules();
     let parsed = reading(move || Ok(Audience::parse_with(&text, rules))).await?;
     Ok(match parsed {
         Ok(audience) => {
@@ -118,7 +119,9 @@ async fn commit(
 ) -> Result<bool, Status> {
     let mut views = api.catalog.watch();
     loop {
-        let (mut is_changed, mut must_retry, mut refusal) = (false, false, None);
+        let mut is_changed = false;
+        let mut must_retry = false;
+        let mut refusal = None;
         let changed = api.catalog.change(by, call.left(), |state| {
             match decide(state, &api.catalog.newest()) {
                 Ok(Step::Change(change)) => {
@@ -169,7 +172,8 @@ pub(super) async fn put(
     request: &v1::PutAudienceRequest,
 ) -> Result<v1::PutAudienceResponse, Status> {
     let api = &*service.api;
-    let (space, by) = (workspace(&request.workspace)?, actor(&request.actor)?);
+    let space = workspace(&request.workspace)?;
+    let by = actor(&request.actor)?;
     let audience = match parse(api, &request.text).await? {
         Ok(audience) => audience,
         Err(problems) => {
@@ -219,8 +223,10 @@ pub(super) async fn delete(
     call: &CallContext,
     request: &v1::DeleteAudienceRequest,
 ) -> Result<v1::DeleteAudienceResponse, Status> {
-    let (api, name) = (&*service.api, request.name.as_str());
-    let (space, by) = (workspace(&request.workspace)?, actor(&request.actor)?);
+    let api = &*service.api;
+    let name = request.name.as_str();
+    let space = workspace(&request.workspace)?;
+    let by = actor(&request.actor)?;
     let counted_at = api.catalog.newest();
     let running = usage::journeys_with_executions(api, call, &counted_at, space, name).await?;
     let decide = |state: &CatalogState, view: &View| {

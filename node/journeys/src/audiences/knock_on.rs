@@ -16,7 +16,8 @@ pub(super) fn affected(
     before: &Memberships,
     plan: &Plan,
 ) -> Vec<Arc<Compiled>> {
-    let (audiences, customer) = (Catalog::audiences(space), &plan.customer);
+    let audiences = Catalog::audiences(space);
+    let customer = &plan.customer;
     let mut all = reached(space, kind, plan);
     for (notice, due) in audiences.notices_since(before, customer) {
         let later = plan::plan(space, Some(customer), &customer.key, &notice, due);

@@ -60,13 +60,15 @@ async fn page(
     call: &CallContext,
     request: &v1::ListAudienceMembersRequest,
 ) -> Result<v1::ListAudienceMembersResponse, Status> {
-    let (space, name) = (workspace(&request.workspace)?, &request.name);
+    let space = workspace(&request.workspace)?;
+    let name = &request.name;
     let size = page_of(request.page_size)?;
     let index = index(&api.catalog.newest(), space);
     let saved = index.get(name).ok_or_else(|| not_found(space, name))?;
     let subject = format!("{space} {name} {}", saved.revision);
     let start = Walk::new(call, &subject, &request.page_token)?;
-    let (first, count) = (api.shards.of(start.from), api.shards.count());
+    let first = api.shards.of(start.from);
+    let count = api.shards.count();
     let mut page = v1::ListAudienceMembersResponse::default();
     for number in call.shards(first, count) {
         let walk = start.in_shard(number, count);
@@ -82,10 +84,13 @@ async fn page(
             ..request.clone()
         };
         let here = |shard: Arc<Shard>, _: ReadFreshness| {
-            let (index, request, catalog) = (index.clone(), request.clone(), consent_source(api));
+            let index = index.clone();
+            let request = request.clone();
+            let catalog = consent_source(api);
             reading(move || of_shard(&shard, &index, catalog.as_deref(), &request, walk))
         };
-        let (call, method) = (call.of_shard(number), rpc::audiences::ListMembers);
+        let call = call.of_shard(number);
+        let method = rpc::audiences::ListMembers;
         let part = api.owners.read(&call, number, &request, None, here, method);
         let part = part.await?;
         page.members.extend(part.members);
@@ -106,8 +111,10 @@ fn of_shard(
     request: &v1::ListAudienceMembersRequest,
     walk: Walk,
 ) -> Result<v1::ListAudienceMembersResponse, Status> {
-    let (key, now) = (Key::of(&request.name), clock::wall());
-    let (mut page, mut bytes) = (v1::ListAudienceMembersResponse::default(), 0);
+    let key = Key::of(&request.name);
+    let now = clock::wall();
+    let mut page = v1::ListAudienceMembersResponse::default();
+    let mut bytes = 0;
     let token = walk.visit(shard, &request.workspace, Detail::Whole, |hash, record| {
         let customer = current(shard, index, hash, &record, now)?;
         let Some(membership) = customer.audiences.get(key).filter(|m| m.member) else {

@@ -107,7 +107,8 @@ impl AudiencesService {
             let call = call.of_shard(shard);
             parts.push(self.assess(call, shard, &request, &campaign, candidates));
         }
-        let (mut indices, mut signals) = (Vec::new(), Vec::new());
+        let mut indices = Vec::new();
+        let mut signals = Vec::new();
         for part in futures::future::try_join_all(parts).await? {
             for (index, signal, enrolment) in part {
                 if enrolment.status() == Enrolled && !request.dry_run {
@@ -157,7 +158,8 @@ impl AudiencesService {
         };
         let candidates = Arc::new(candidates);
         let here = |shard: Arc<Shard>, _: ReadFreshness| {
-            let (api, campaign) = (self.api.clone(), campaign.clone());
+            let api = self.api.clone();
+            let campaign = campaign.clone();
             let candidates = candidates.clone();
             reading(move || {
                 let results = candidates.iter().map(|c| campaign.assess(&api, &shard, c));

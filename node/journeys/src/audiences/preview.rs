@@ -40,7 +40,8 @@ pub(super) async fn preview(
     call: CallContext,
     request: v1::PreviewAudienceRequest,
 ) -> Result<v1::PreviewAudienceResponse, Status> {
-    let (api, space) = (&*service.api, workspace(&request.workspace)?);
+    let api = &*service.api;
+    let space = workspace(&request.workspace)?;
     if request.samples > limits::AUDIENCE_SAMPLES {
         let why = format!("expected at most {}", limits::AUDIENCE_SAMPLES);
         return Err(errors::invalid_field("samples", why));
@@ -72,7 +73,8 @@ pub(super) async fn preview(
     });
     let subject = format!("{space} {}", request.text);
     let start = Walk::new(&call, &subject, &request.page_token)?;
-    let (first, count) = (api.shards.of(start.from), api.shards.count());
+    let first = api.shards.of(start.from);
+    let count = api.shards.count();
     for number in call.shards(first, count) {
         let walk = start.in_shard(number, count);
         if number > first && walk.is_late() {
@@ -86,7 +88,8 @@ pub(super) async fn preview(
             let comparison = comparison.clone();
             reading(move || comparison.of_shard(&shard, walk, samples as usize))
         };
-        let (call, method) = (call.of_shard(number), rpc::audiences::Preview);
+        let call = call.of_shard(number);
+        let method = rpc::audiences::Preview;
         let part = api.owners.read(&call, number, &request, None, here, method);
         add(&mut page, part.await?)?;
         if !page.next_page_token.is_empty() {
@@ -131,11 +134,12 @@ impl Comparison {
         walk: Walk,
         samples: usize,
     ) -> Result<v1::PreviewAudienceResponse, Status> {
-        let (key, now) = (self.audience.key(), self.now);
+        let key = self.audience.key();
+        let now = self.now;
         let is_saved = self.before.by_key(key).is_some();
         let mut page = v1::PreviewAudienceResponse::default();
-        let (view, departure) =
-            (shard.context.view(), Departure { key, at: now, kind: DepartureKind::Redefined });
+        let view = shard.context.view();
+        let departure = Departure { key, at: now, kind: DepartureKind::Redefined };
         let reads_history = !self.audience.measures().is_empty();
         let detail = if is_saved { Detail::Whole } else { Detail::Verdict(&self.audience) };
         let token = walk.visit(shard, &self.workspace, detail, |hash, record| {

@@ -46,7 +46,8 @@ pub(super) fn definition(
     space: &str,
     name: &str,
 ) -> Result<v1::Audience, Status> {
-    let (view, state) = (api.catalog.newest(), api.catalog.state());
+    let view = api.catalog.newest();
+    let state = api.catalog.state();
     let index = index(&view, space);
     let found = index.get(name).zip(state.audiences.get(space, name));
     let (saved, stored) = found.ok_or_else(|| not_found(space, name))?;
@@ -107,7 +108,8 @@ pub(super) async fn get(
     call: CallContext,
     request: v1::GetAudienceRequest,
 ) -> Result<v1::GetAudienceResponse, Status> {
-    let (api, space) = (&*service.api, workspace(&request.workspace)?);
+    let api = &*service.api;
+    let space = workspace(&request.workspace)?;
     let mut audience = definition(api, space, &request.name)?;
     let missing_shards = count(api, &call, space, std::slice::from_mut(&mut audience)).await?;
     Ok(v1::GetAudienceResponse { audience: Some(audience), missing_shards })
@@ -118,8 +120,10 @@ pub(super) async fn list(
     call: CallContext,
     request: v1::ListAudiencesRequest,
 ) -> Result<v1::ListAudiencesResponse, Status> {
-    let (api, space) = (&*service.api, workspace(&request.workspace)?);
-    let (view, state) = (api.catalog.newest(), api.catalog.state());
+    let api = &*service.api;
+    let space = workspace(&request.workspace)?;
+    let view = api.catalog.newest();
+    let state = api.catalog.state();
     let mut users = usage::by_audience(&view, space);
     let mut audiences = Vec::new();
     for saved in index(&view, space).all() {
@@ -151,7 +155,8 @@ pub(crate) async fn require_ready(
     if call.forwarded {
         return Ok(());
     }
-    let (space, mut audiences) = (workspace(space)?, Vec::new());
+    let space = workspace(space)?;
+    let mut audiences = Vec::new();
     for name in filter.into_iter().flat_map(|filter| &filter.audiences) {
         audiences.push(definition(api, space, name)?);
     }

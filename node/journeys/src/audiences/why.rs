@@ -23,7 +23,8 @@ pub(super) async fn why(
     call: CallContext,
     request: v1::WhyAudienceRequest,
 ) -> Result<v1::WhyAudienceResponse, Status> {
-    let (api, space) = (&*service.api, workspace(&request.workspace)?);
+    let api = &*service.api;
+    let space = workspace(&request.workspace)?;
     let target = Target::of_customer(space, identifier("customer", request.customer.clone())?);
     super::revision_of(api, space, &request.name)?;
     let name = request.name.clone();
@@ -35,7 +36,8 @@ pub(super) async fn why(
 }
 
 fn explain(known: &Known, name: &str) -> Result<v1::WhyAudienceResponse, Status> {
-    let (context, now) = (&known.shard.context, clock::wall());
+    let context = &known.shard.context;
+    let now = clock::wall();
     let index = index(&context.view(), &known.workspace);
     let customer = caught_up(context, &index, known.hash, &known.customer, now);
     let customer = customer.map_err(|error| unreadable(&error))?;
@@ -116,7 +118,8 @@ fn announcement(audience: &Audience, membership: &Membership) -> Option<String> 
 
 /// The journeys that refused the customer's latest notice from an audience, and why.
 fn refused_entry(known: &Known, audience: &str) -> Result<String, ReadError> {
-    let (record, mut refusals) = (&known.customer, Vec::new());
+    let record = &known.customer;
+    let mut refusals = Vec::new();
     read::records_while(&*known.shard, known.hash, record.first_index, |stored| {
         let decision = Decision::decode(&stored.bytes)?;
         let stored::cause::Cause::Signal(signal) = &decision.cause else {

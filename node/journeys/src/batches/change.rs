@@ -36,7 +36,8 @@ pub(crate) async fn start(
     call: &CallContext,
     request: &v1::StartBatchRequest,
 ) -> Result<v1::StartBatchResponse, Status> {
-    let (space, rpc) = (workspace(&request.workspace)?, rpc::batches::Start::PATH);
+    let space = workspace(&request.workspace)?;
+    let rpc = rpc::batches::Start::PATH;
     let wanted = request.operation.as_ref();
     let wanted = wanted.and_then(|wanted| wanted.operation.as_ref());
     validate::authorize(api, call, rpc, space, wanted)?;
@@ -164,7 +165,8 @@ pub(crate) async fn resume(
     call: &CallContext,
     request: &v1::ResumeBatchRequest,
 ) -> Result<v1::Batch, Status> {
-    let (space, rpc) = (workspace(&request.workspace)?, rpc::batches::Resume::PATH);
+    let space = workspace(&request.workspace)?;
+    let rpc = rpc::batches::Resume::PATH;
     let batch = read::current(api, call, space, request.number).await?;
     validate::authorize(api, call, rpc, space, operation(&batch))?;
     accepts_work(api)?;
@@ -182,7 +184,8 @@ async fn control(
     request: &v1::ChangeBatchRequest,
     control: Control,
 ) -> Result<v1::Batch, Status> {
-    let (space, actor) = (workspace(&request.workspace)?, actor(&request.actor)?);
+    let space = workspace(&request.workspace)?;
+    let actor = actor(&request.actor)?;
     let prepare = |state: &CatalogState| match find(state, space, request.number) {
         Ok(batch) => match enrolment(batch).filter(|enrol| !enrol.broadcast.is_empty()) {
             Some(enrol) => Err(format!(

@@ -62,7 +62,8 @@ impl Counts {
             let unread = BatchAnswer { next: Some(0), ..BatchAnswer::default() };
             vec![unread; shards.into()]
         });
-        let (mut open, mut requests) = (Vec::new(), Vec::new());
+        let mut open = Vec::new();
+        let mut requests = Vec::new();
         for (total, shard) in totals.iter_mut().zip(0..) {
             if let Some(from) = total.next {
                 requests.push(ask(shard, from));

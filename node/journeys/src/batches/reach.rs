@@ -123,7 +123,8 @@ async fn gather(
 }
 
 fn total(answers: Vec<BatchAnswer>, once_per_address: bool) -> v1::AudienceReach {
-    let (mut reach, mut addresses) = (v1::AudienceReach::default(), Vec::new());
+    let mut reach = v1::AudienceReach::default();
+    let mut addresses = Vec::new();
     for answer in answers {
         reach.members += answer.total;
         addresses.extend(answer.addresses);
@@ -224,7 +225,8 @@ pub(super) async fn of_shard(
         0 => until,
         _ => until.min(Instant::now() + SLICE),
     };
-    let (api, wanted) = (api.api.clone(), wanted.clone());
+    let api = api.api.clone();
+    let wanted = wanted.clone();
     let scanned = tokio::task::spawn_blocking(move || scan(&api, &shard, &wanted, until));
     scanned.await.map_err(|error| error.to_string())?
 }
@@ -234,7 +236,8 @@ pub(super) async fn unsent(
     shard: Arc<Shard>,
     broadcast: &CatalogBroadcast,
 ) -> Result<BatchAnswer, String> {
-    let (space, journey) = (broadcast.workspace.clone(), journey_name(&broadcast.name));
+    let space = broadcast.workspace.clone();
+    let journey = journey_name(&broadcast.name);
     let template = broadcast.content.clone().unwrap_or_default().template;
     let until = Instant::now() + limits::DEADLINE / 2;
     let count = move || shard.count_messages(&space, Some(&template), until);

@@ -139,7 +139,8 @@ pub(crate) async fn results(
     call: &CallContext,
     request: &v1::ListBatchResultsRequest,
 ) -> Result<v1::ListBatchResultsResponse, Status> {
-    let (space, number) = (workspace(&request.workspace)?, request.number);
+    let space = workspace(&request.workspace)?;
+    let number = request.number;
     let size = page_of(request.page_size)?;
     let token = page_token::read::<Token>(&request.page_token)?;
     let (first, mut from) = token.map_or((0, 0), |token| (token.shard, token.index));

@@ -43,7 +43,8 @@ pub(super) fn scan(
     let list = shard.context.state.lock().batches.get(wanted.batch).cloned();
     let compares_addresses =
         !wanted.only_total && wanted.broadcast.iter().any(once::is_once_per_address);
-    let (mut answer, mut from) = (BatchAnswer::default(), wanted.from);
+    let mut answer = BatchAnswer::default();
+    let mut from = wanted.from;
     loop {
         let review = |hash: u64, record: &CustomerState, choice: Choice| -> Result<(), ReadError> {
             if compares_addresses
@@ -159,7 +160,8 @@ impl<'a> Broadcast<'a> {
 
     /// Counts a member, and returns whether they would get the email.
     fn review(&self, member: &Forecast<'_>, answer: &mut BatchAnswer) -> Result<bool, ReadError> {
-        let (customer, due) = (member.customer, self.schedule.due(member.customer));
+        let customer = member.customer;
+        let due = self.schedule.due(member.customer);
         let at = due.max(member.at);
         let active = customer.runs.iter().filter(|run| run.is_active());
         let prediction = if Recipients::of(self.record).excludes(customer, member.at) {

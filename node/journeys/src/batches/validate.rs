@@ -108,7 +108,8 @@ pub(super) async fn record(request: v1::PreviewBatchRequest) -> Result<CatalogBa
 
 /// Checks a batch against the workspace's journeys, so that a misspelt name fails instead of selecting nothing.
 pub(super) fn against_catalog(api: &ApiContext, batch: &CatalogBatch) -> Result<(), Status> {
-    let (space, filter) = (&batch.workspace, batch.filter.clone().unwrap_or_default());
+    let space = &batch.workspace;
+    let filter = batch.filter.clone().unwrap_or_default();
     let mut journeys = Vec::new();
     for name in &filter.journeys {
         journeys.push(published(api, space, name)?);

@@ -40,7 +40,8 @@ fn check_names(
     space: &str,
     content: &v1::BroadcastContent,
 ) -> Result<(), (&'static str, String)> {
-    let (audience, template) = (&content.audience, &content.template);
+    let audience = &content.audience;
+    let template = &content.template;
     if content.everyone && !audience.is_empty() {
         return Err(("content.audience", "expected either an audience or everyone".to_owned()));
     }
@@ -127,7 +128,8 @@ pub(super) async fn preview(
     let content = resend::complete(&state, space, request.content.as_ref())?;
     let (record, warnings) = prepare(api, call, &state, space, "preview", &content).await?;
     let wanted = reach::of_broadcast(&state, &record)?;
-    let (starts_at, time_zone) = (record.starts_at, record.time_zone);
+    let starts_at = record.starts_at;
+    let time_zone = record.time_zone;
     Ok(v1::PreviewBroadcastResponse {
         reach: Some(reach::count(api, call, wanted).await?),
         starts_at,
@@ -141,7 +143,8 @@ pub(super) async fn send(
     call: &CallContext,
     request: &v1::SendBroadcastRequest,
 ) -> Result<v1::SendBroadcastResponse, Status> {
-    let (space, name) = (workspace(&request.workspace)?, &request.name);
+    let space = workspace(&request.workspace)?;
+    let name = &request.name;
     check_name(name)?;
     authorize_sending(api, call, rpc::audiences::SendBroadcast::PATH, space)?;
     let state = committed(api, call).await?;
@@ -170,7 +173,8 @@ async fn create(
     state: &CatalogState,
     request: &v1::SendBroadcastRequest,
 ) -> Result<bool, Status> {
-    let (space, by) = (workspace(&request.workspace)?, actor(&request.actor)?);
+    let space = workspace(&request.workspace)?;
+    let by = actor(&request.actor)?;
     let content = resend::complete(state, space, request.content.as_ref())?;
     let (record, _) = prepare(api, call, state, space, &request.name, &content).await?;
     let record = CatalogBroadcast {
@@ -221,7 +225,9 @@ pub(super) async fn reschedule(
     call: &CallContext,
     request: &v1::RescheduleBroadcastRequest,
 ) -> Result<v1::Broadcast, Status> {
-    let (space, by, name) = (workspace(&request.workspace)?, actor(&request.actor)?, &request.name);
+    let space = workspace(&request.workspace)?;
+    let by = actor(&request.actor)?;
+    let name = &request.name;
     check_name(name)?;
     authorize_sending(api, call, rpc::audiences::RescheduleBroadcast::PATH, space)?;
     if request.now != request.at.is_empty() {
@@ -298,7 +304,8 @@ async fn control(
     request: &v1::ChangeBroadcastRequest,
     step: BroadcastStep,
 ) -> Result<v1::Broadcast, Status> {
-    let (space, by) = (workspace(&request.workspace)?, actor(&request.actor)?);
+    let space = workspace(&request.workspace)?;
+    let by = actor(&request.actor)?;
     let take = |state: &CatalogState| match state.broadcasts.get(space, &request.name) {
         Some(old) => Ok(step.apply(old, &state.batches, clock::wall())?.map(Change::Broadcast)),
         None => Ok(None),

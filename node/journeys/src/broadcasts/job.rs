@@ -61,7 +61,8 @@ async fn next_step(
     if broadcast.entries.is_none() {
         return has_expired.then_some(BroadcastStep::Drop);
     }
-    let (call, journey) = (CallContext::internal(), journey_name(&broadcast.name));
+    let call = CallContext::internal();
+    let journey = journey_name(&broadcast.name);
     let counted = figures::exact(api, &call, &broadcast.workspace, &journey).await;
     let progress = Progress::of(broadcast, None, &counted.ok()?.0);
     let count = progress.counts.waiting;

@@ -53,7 +53,8 @@ pub(super) async fn list(
     let size = page_of(request.page_size)?;
     let search = Arc::new(Search::new(request)?);
     let start = Walk::new(call, &search.subject, &request.page_token)?;
-    let (first, count) = (api.shards.of(start.from), api.shards.count());
+    let first = api.shards.of(start.from);
+    let count = api.shards.count();
     let mut page = v1::ListCustomersResponse::default();
     for number in call.shards(first, count) {
         let walk = start.in_shard(number, count);
@@ -100,7 +101,8 @@ fn scan(
     room: usize,
 ) -> Result<v1::ListCustomersResponse, Status> {
     let mut page = v1::ListCustomersResponse::default();
-    let (passive, mut bytes) = (passive_types(shard), 0);
+    let passive = passive_types(shard);
+    let mut bytes = 0;
     let mut add = |page: &mut v1::ListCustomersResponse, state: &CustomerState| {
         match search.matches(&state.customer) {
             None => {}
@@ -169,7 +171,8 @@ impl Search {
             return (Vec::new(), Some(walk.from));
         }
         // Updating the index must leave time to fill the page.
-        let (now, indexes) = (Instant::now(), Indexes::of(shard));
+        let now = Instant::now();
+        let indexes = Indexes::of(shard);
         match indexes.current(
             shard,
             Part::Customers,
@@ -192,7 +195,8 @@ impl Search {
         let needle = Finder::new(rarest.unwrap_or_default());
         let is_exact = !self.words.iter().any(|word| word.contains('='));
         let workspace = workspace_hash(self.workspace.as_bytes());
-        let (blocks, mut found) = (tables.customers.blocks.iter(), Vec::new());
+        let blocks = tables.customers.blocks.iter();
+        let mut found = Vec::new();
         for block in blocks.skip_while(|block| block.hashes().last() < Some(&from)) {
             let start = found.len();
             block.search(workspace, texts::Searched::Values, &needle, |row, values| {

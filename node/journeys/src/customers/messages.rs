@@ -99,7 +99,8 @@ impl MessagesService {
         call: CallContext,
         request: v1::ListMessagesRequest,
     ) -> Result<v1::ListMessagesResponse, Status> {
-        let (space, size) = (workspace(&request.workspace)?, page_of(request.page_size)?);
+        let space = workspace(&request.workspace)?;
+        let size = page_of(request.page_size)?;
         if request.customer.is_some() != request.broadcast.is_empty() {
             return Err(invalid_field("customer", "expected either a customer or a broadcast"));
         }

@@ -32,7 +32,8 @@ fn shown(
     known: &Known,
     seen: &ReadFreshness,
 ) -> Result<v1::GetCustomerResponse, Status> {
-    let (record, now) = (&known.customer, sojourn_engine::clock::wall());
+    let record = &known.customer;
+    let now = sojourn_engine::clock::wall();
     let index = index(&known.shard.context.view(), &known.workspace);
     let current = membership::current(&known.shard, &index, known.hash, record, now);
     let current = current.map_err(|e| unreadable(&e))?;
@@ -140,7 +141,8 @@ impl CustomersService {
         let read = move |shard, seen: ReadFreshness, target: &Target| {
             shown(&api, &find_customer(shard, &seen, target)?, &seen)
         };
-        let (options, method) = (request.options.as_ref(), rpc::customers::Get);
+        let options = request.options.as_ref();
+        let method = rpc::customers::Get;
         read_target(&self.api, &call, &target, (method, &request), options, read).await
     }
 }

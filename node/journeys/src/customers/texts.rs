@@ -93,7 +93,8 @@ impl Column {
     }
 
     fn copy_rows(&mut self, from: &Column, rows: Range<usize>) {
-        let (start, end) = (from.start(rows.start), from.start(rows.end));
+        let start = from.start(rows.start);
+        let end = from.start(rows.end);
         let offset = self.buffer.len() as u32;
         self.buffer.push_str(&from.buffer[start as usize..end as usize]);
         let ends = from.ends[rows].iter();
@@ -139,7 +140,9 @@ impl TextBlock {
             Searched::Identifiers => &self.identifiers,
             Searched::Values => &self.values,
         };
-        let (bytes, mut row, mut from) = (column.buffer.as_bytes(), 0, 0);
+        let bytes = column.buffer.as_bytes();
+        let mut row = 0;
+        let mut from = 0;
         while from < bytes.len()
             && let Some(found) = needle.find(&bytes[from..])
         {
@@ -237,14 +240,16 @@ mod tests {
 
     #[test]
     fn every_part_of_an_address_finds_it_in_its_own_workspace() {
-        let (address, mut block) = ("ada.lovelace@example.org", TextBlock::default());
+        let address = "ada.lovelace@example.org";
+        let mut block = TextBlock::default();
         let customer = Customer::new(Identifier::new("email", address).unwrap());
         block.add(1, Entry::new("other", &customer), &mut ());
         block.add(2, Entry::new("shop", &customer), &mut ());
         for end in 0..=address.len() {
             for start in 0..=end {
                 for searched in [Searched::Identifiers, Searched::Values] {
-                    let (needle, mut rows) = (Finder::new(&address[start..end]), Vec::new());
+                    let needle = Finder::new(&address[start..end]);
+                    let mut rows = Vec::new();
                     block.search(workspace_hash(b"shop"), searched, &needle, |row, _| {
                         rows.push(row)
                     });

@@ -76,7 +76,8 @@ impl ExecutionsService {
     ) -> Result<v1::CommandResponse, Status> {
         let attempt = |call: CallContext, hash| async move {
             let here = |shard| self.command_here(shard, &call, order);
-            let (owners, shard) = (&self.api.owners, self.api.shards.of(hash));
+            let owners = &self.api.owners;
+            let shard = self.api.shards.of(hash);
             owners.at_owner(&call, Kind::Change, shard, request, here, method).await
         };
         let mut response = follow(call, order.target.hash, attempt).await?;

@@ -163,7 +163,8 @@ mod tests {
 
     #[test]
     fn a_histogram_has_the_buckets_of_a_sketch() {
-        let (mut histogram, mut sketch) = (Histogram::default(), Sketch::default());
+        let mut histogram = Histogram::default();
+        let mut sketch = Sketch::default();
         let doublings = (0..63).flat_map(|bits| [(1 << bits) - 1, 1 << bits]);
         for micros in doublings.chain([i64::MAX, 0, 86_400_000_000, 86_400_000_001]) {
             histogram.add(micros);

@@ -178,7 +178,8 @@ impl Filter {
         };
         let mut parts = self.parts.iter();
         Ok(parts.all(|part| {
-            let (batches, record) = (&part.wire.batches, (hash, &*found.customer));
+            let batches = &part.wire.batches;
+            let record = (hash, &*found.customer);
             part.customer(&customer, e, view.version_of(&self.workspace, e), now)
                 && (batches.is_empty()
                     || was_changed_by(batches, &shard.context, record, e.id(&self.workspace)))

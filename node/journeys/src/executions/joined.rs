@@ -50,7 +50,8 @@ pub(super) async fn timeline(
     request: &v1::TimelineRequest,
     asked: &Asked,
 ) -> Result<v1::TimelineResponse, Status> {
-    let (api, workspace) = (&*service.api, &asked.target.workspace);
+    let api = &*service.api;
+    let workspace = &asked.target.workspace;
     let token = page_token::read_if(&request.page_token, |t: &Token| t.filter.0 == asked.filter)?;
     let positions = token.into_iter().flat_map(|token| token.records.0);
     let mut tokens: BTreeMap<u64, String> = positions.map(|at| (at.hash.0, at.token)).collect();
@@ -73,7 +74,8 @@ pub(super) async fn timeline(
         async move { (hash, read(api, &call, &part).await) }
     };
     let pages: Vec<_> = records.iter().map(page_of).collect();
-    let (mut sources, mut position) = (Vec::new(), None);
+    let mut sources = Vec::new();
+    let mut position = None;
     for (index, (hash, page)) in futures::future::join_all(pages).await.into_iter().enumerate() {
         let page = match page {
             Err(status) if index > 0 && status.code() == Code::NotFound => continue,
@@ -140,7 +142,8 @@ fn merge(
     page: usize,
     newest_first: bool,
 ) -> Vec<v1::TimelineEntry> {
-    let (mut entries, mut bytes) = (Vec::new(), 0);
+    let mut entries = Vec::new();
+    let mut bytes = 0;
     while entries.len() < page && bytes < limits::PAGE_BYTES {
         if sources.iter().any(|s| s.has_more && s.entries.is_empty()) {
             break;
@@ -174,7 +177,8 @@ pub(crate) async fn all_entries(
     let call = CallContext { forwarded: false, shard: None, record: None, ..*call };
     let mut all = Vec::new();
     for record in records.iter().rev() {
-        let (mut request, before) = (of_record(workspace, record, ""), all.len());
+        let mut request = of_record(workspace, record, "");
+        let before = all.len();
         request.page_size = u32::try_from(limits::PAGE_MAX).unwrap_or(u32::MAX);
         loop {
             let page = read(api, &call, &request).await?;

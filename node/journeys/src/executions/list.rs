@@ -95,9 +95,11 @@ pub async fn list(
     let token = page_token::read_if(&request.page_token, |t: &Token| t.filter == filter_hash)?;
     let (first, mut after) = token.map_or((0, None), |t| (t.shard, Some(t.after)));
     let until = Instant::now() + PAGE_TIME.min(call.left() / 2);
-    let (mut executions, mut bytes) = (Vec::new(), 0);
+    let mut executions = Vec::new();
+    let mut bytes = 0;
     for number in call.shards(first, api.shards.count()) {
-        let (from, room) = (after.take(), page - executions.len());
+        let from = after.take();
+        let room = page - executions.len();
         let at = move |after| Token { shard: number, after, filter: filter_hash };
         if number != first && Instant::now() >= until {
             // Time is up, so the next page starts with this shard.
@@ -172,7 +174,8 @@ fn scan(
 ) -> Result<Scanned, ReadError> {
     let view = shard.view();
     let workspace = view.workspace(&filter.workspace);
-    let (mut found, mut bytes) = (Vec::new(), 0);
+    let mut found = Vec::new();
+    let mut bytes = 0;
     let stopped = walk(shard, filter, after, until, |_, e| {
         let state = workspace.map_or_else(Default::default, |w| w.state(&e.journey));
         let shown = execution_to(&filter.workspace, e, state);
@@ -225,7 +228,9 @@ fn walk_to(
         let (Some((first, _)), Some((last, _))) = (slots.first(), slots.last()) else {
             return Ok(None);
         };
-        let (first, last, all) = (*first, *last, next.is_none());
+        let first = *first;
+        let last = *last;
+        let all = next.is_none();
         let lowest = after.unwrap_or_default().max((first, 0, 0));
         let mut end = (last, u64::MAX, u32::MAX);
         let mut executions = Vec::new();
@@ -261,7 +266,8 @@ fn walk_to(
         executions.sort_by_key(|e| e.key);
         executions.dedup_by(|b, a| a.key == b.key && a.execution.customer == b.execution.customer);
         for found in executions {
-            let (place, e) = (found.key, found.execution);
+            let place = found.key;
+            let e = found.execution;
             if filter.customer(shard, place.0, &e, &mut known)?
                 && !each(&found.workspace, place, &e)
             {

@@ -51,13 +51,15 @@ fn why(found: &Found) -> Result<v1::WhyResponse, Status> {
     let mut why = explain(&[]);
     let mut ways = why.ways.iter().chain(&why.exits);
     if ways.any(|way| !way.missing.is_empty()) {
-        let (shard, customer) = (&*found.shard, &found.customer);
+        let shard = &*found.shard;
+        let customer = &found.customer;
         let before = read::signals_before(shard, customer, found.hash, &found.execution);
         why = explain(&before.map_err(|e| unreadable(&e))?);
     }
     let mut response = why_to(&found.workspace, &found.execution, found.journey_state(), &why);
     if found.execution.is_ended() {
-        let (journey, instance) = (&found.execution.journey, found.execution.instance.as_deref());
+        let journey = &found.execution.journey;
+        let instance = found.execution.instance.as_deref();
         let refusal =
             refusal::reasons(&found.shard, found.hash, &found.customer, journey, instance);
         response.refused_entry = refusal.map_err(|e| unreadable(&e))?.unwrap_or_default();
@@ -114,7 +116,8 @@ impl ExecutionsService {
                 age_ms: seen.age_ms,
             })
         };
-        let (options, method) = (request.options.as_ref(), rpc::executions::Get);
+        let options = request.options.as_ref();
+        let method = rpc::executions::Get;
         read_target(&self.api, &call, &target, (method, &request), options, read).await
     }
 
@@ -146,7 +149,8 @@ impl ExecutionsService {
             Ok(found) => why(&found),
             Err(status) => Err(refusal::explain(&shard, target, status)),
         };
-        let (options, method) = (request.options.as_ref(), rpc::executions::Why);
+        let options = request.options.as_ref();
+        let method = rpc::executions::Why;
         read_target(&self.api, &call, &target, (method, &request), options, read).await
     }
 
@@ -155,7 +159,8 @@ impl ExecutionsService {
         call: CallContext,
         request: v1::OverrideRequest,
     ) -> Result<v1::CommandResponse, Status> {
-        let (to, run_actions) = (request.to.clone(), request.run_actions);
+        let to = request.to.clone();
+        let run_actions = request.run_actions;
         if to.is_empty() {
             return Err(errors::invalid_field("to", "it is missing: expected the name of a stage"));
         }
@@ -196,7 +201,8 @@ impl ExecutionsService {
         call: CallContext,
         request: v1::RetryActionRequest,
     ) -> Result<v1::CommandResponse, Status> {
-        let (action, new_key) = (request.action, request.new_key);
+        let action = request.action;
+        let new_key = request.new_key;
         let order =
             Order::of(request.command.clone(), CommandKind::RetryAction { action, new_key })?;
         self.command(&call, &order, &request, rpc::executions::RetryAction).await

@@ -98,7 +98,8 @@ pub(crate) async fn ordered(
     // Once this node's shards have a page between them, the rest need to read only executions that can displace those.
     let best = Arc::new(Mutex::new(Vec::<Rank>::new()));
     let here = |shard: Arc<Shard>, until| {
-        let (filter, best) = (filter.clone(), best.clone());
+        let filter = filter.clone();
+        let best = best.clone();
         reading(move || {
             let cutoff = best.lock().get(page - 1).copied();
             let first = first(&shard, &filter, order, (after, cutoff), page, until)?;
@@ -197,7 +198,8 @@ fn first(
 ) -> Result<BTreeMap<Rank, v1::Execution>, Status> {
     let view = shard.view();
     let workspace = view.workspace(&filter.workspace);
-    let (mut first, mut after) = (BTreeMap::new(), after);
+    let mut first = BTreeMap::new();
+    let mut after = after;
     while first.len() < room {
         let wanted = room - first.len() + SPARE;
         let ranked =

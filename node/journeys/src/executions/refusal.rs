@@ -45,7 +45,8 @@ pub(super) fn reasons(
 
 /// Describes each of the customer's dates that an entry rule of a journey (empty: any) cannot use.
 fn unreadable_dates(shard: &Shard, record: &CustomerState, journey: &str) -> BTreeSet<String> {
-    let (view, mut found) = (shard.view(), BTreeSet::new());
+    let view = shard.view();
+    let mut found = BTreeSet::new();
     let Some(space) = view.workspace(&record.workspace) else {
         return found;
     };
@@ -57,7 +58,8 @@ fn unreadable_dates(shard: &Shard, record: &CustomerState, journey: &str) -> BTr
         let rules = compiled.entry.iter().flat_map(|rule| &rule.date);
         found.extend(rules.filter_map(|rule| {
             let problem = rule.problem(&compiled.base, &record.customer)?;
-            let (name, date) = (&one.name, rule.source());
+            let name = &one.name;
+            let date = rule.source();
             Some(format!("journey {name} cannot use `{date}`: {problem}"))
         }));
     }

@@ -144,7 +144,8 @@ impl Selection<'_> {
         let has_times = self.filter.has_times();
         for block in &self.table.blocks {
             for (number, standing) in block.standings.iter().enumerate() {
-                let (standing, times) = (*standing as usize, &block.times[number]);
+                let standing = *standing as usize;
+                let times = &block.times[number];
                 if is_wanted[standing] && (!has_times || self.filter.times(times)) {
                     visit(Row { block, number, standing, times });
                 }
@@ -175,7 +176,8 @@ pub(super) fn select<T>(
             is_partial: tables.unread(part).is_some(),
         }));
     }
-    let (mut table, mut rows) = (Table::<Executions>::default(), Executions::default());
+    let mut table = Table::<Executions>::default();
+    let mut rows = Executions::default();
     let stopped = walk(shard, filter, None, until, |place, execution| {
         let (hash, entry) = entry(&filter.workspace, place, execution);
         rows.add(hash, entry, &mut table.shared);

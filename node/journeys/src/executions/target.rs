@@ -38,7 +38,8 @@ pub struct Found {
 impl Found {
     /// The version of the journey that the execution is on.
     pub(crate) fn compiled(&self) -> Result<Arc<Compiled>, Status> {
-        let (journey, version) = (&self.execution.journey, self.execution.version);
+        let journey = &self.execution.journey;
+        let version = self.execution.version;
         let view = self.shard.view();
         let workspace = view.workspace(&self.workspace);
         workspace.and_then(|w| w.version(journey, version)).ok_or_else(|| {
@@ -205,7 +206,8 @@ impl Target {
                 record.customer.archived(batch, &self.journey)?
             }
         };
-        let (hash, execution) = (id.customer, Some(id));
+        let hash = id.customer;
+        let execution = Some(id);
         Some(moved(Location { hash, execution }))
     }
 
@@ -316,7 +318,8 @@ pub async fn read_target<R: Rpc<Shape = Unary>>(
     let read = &read;
     let attempt = |call: CallContext, hash| async move {
         let here = |shard, seen| {
-            let (read, target) = (read.clone(), target.at(&call));
+            let read = read.clone();
+            let target = target.at(&call);
             reading(move || read(shard, seen, &target))
         };
         let shard = api.shards.of(hash);

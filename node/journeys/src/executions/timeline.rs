@@ -107,7 +107,8 @@ pub(crate) async fn read(
         let asked = asked.clone();
         reading(move || timeline(shard, &seen, &asked, after))
     };
-    let (options, method) = (request.options.as_ref(), rpc::executions::Timeline);
+    let options = request.options.as_ref();
+    let method = rpc::executions::Timeline;
     api.owners.read(call, api.shards.of(hash), request, options, here, method).await
 }
 
@@ -138,7 +139,9 @@ fn timeline(
     asked: &Asked,
     after: Option<(u64, u32)>,
 ) -> Result<v1::TimelineResponse, Status> {
-    let (page, filter, target) = (asked.page, asked.filter, &asked.target);
+    let page = asked.page;
+    let filter = asked.filter;
+    let target = &asked.target;
     let (found, only) = match &asked.record {
         Some(record) => (find_record(shard, seen, record, &target.workspace)?, target.id),
         None if asked.whole_customer => (find_customer(shard, seen, target)?, None),

@@ -84,7 +84,8 @@ pub(super) async fn watch(
     call: CallContext,
     request: v1::WatchRequest,
 ) -> Result<WatchStream, Status> {
-    let (api, call) = (&service.api, &call);
+    let api = &service.api;
+    let call = &call;
     let customer = match request.customer.clone() {
         None => None,
         some => Some(identifier("customer", some)?),

@@ -43,7 +43,8 @@ impl ExecutionsService {
         let mut all = empty(&request)?;
         let by_event_time = api.catalog.level().has(Feature::Corrections);
         let here = |shard: Arc<Shard>, until| {
-            let (filter, counts) = (filter.clone(), all.clone());
+            let filter = filter.clone();
+            let counts = all.clone();
             reading(move || {
                 select(&shard, &filter, until, |found| count(counts, found, by_event_time))
             })

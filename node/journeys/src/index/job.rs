@@ -51,7 +51,8 @@ pub(crate) fn register(registry: &mut Registry<'_>) {
 
 async fn run(indexer: Arc<Indexer>) {
     loop {
-        let (next, indexer) = (tokio::time::sleep(ROUND), indexer.clone());
+        let next = tokio::time::sleep(ROUND);
+        let indexer = indexer.clone();
         if let Err(error) = reading(move || Ok(indexer.round()?)).await {
             tracing::error!(%error, "cannot update the indexes");
         }
@@ -61,8 +62,11 @@ async fn run(indexer: Arc<Indexer>) {
 
 impl Indexer {
     fn round(&self) -> std::io::Result<()> {
-        let (mut behind, mut changed, mut stale) = (Vec::new(), 0, 0);
-        let (mut built, mut bytes) = (0, 0);
+        let mut behind = Vec::new();
+        let mut changed = 0;
+        let mut stale = 0;
+        let mut built = 0;
+        let mut bytes = 0;
         for shard in self.api.shards.all() {
             // Only owners answer queries, and another replica's history may have gaps.
             if !matches!(*shard.group.role().borrow(), Role::Owner { .. }) {
@@ -87,7 +91,8 @@ impl Indexer {
             return Ok(());
         }
         behind.sort_by_cached_key(|(_, indexes)| Reverse(indexes.tables.lock().backlog()));
-        let (start, is_busy) = (Instant::now(), stale < changed * SUBSIDED);
+        let start = Instant::now();
+        let is_busy = stale < changed * SUBSIDED;
         let is_rested = start >= *self.rests_until.lock();
         let has_time = |is_built: bool| {
             let may_reread = !is_busy || (is_rested && start.elapsed() < BUSY_ROUND);
@@ -110,7 +115,8 @@ fn advance(shard: &Shard, indexes: &Indexes, has_time: impl Fn(bool) -> bool) {
     while has_time(tables.is_built())
         && let Some(work) = tables.work(tables.furthest_behind())
     {
-        let (part, version) = (tables.furthest_behind(), tables.version);
+        let part = tables.furthest_behind();
+        let version = tables.version;
         match MutexGuard::unlocked(&mut tables, || work.read(shard, part)) {
             Ok(batch) if tables.version == version => tables.insert(part, batch),
             Ok(_) => {}

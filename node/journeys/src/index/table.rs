@@ -52,7 +52,8 @@ impl<B: Block> Table<B> {
             let end = self.blocks.get(at + 1).map(|next| next.hashes()[0]);
             let inside = hashes.partition_point(|hash| end.is_none_or(|end| *hash < end));
             let old = self.blocks.get(at).unwrap_or(&empty);
-            let (mut new, mut kept) = (B::default(), 0);
+            let mut new = B::default();
+            let mut kept = 0;
             for &hash in &hashes[..inside] {
                 new.copy_rows(old, kept..old.hashes().partition_point(|h| *h < hash));
                 kept = old.hashes().partition_point(|h| *h <= hash);
@@ -75,7 +76,8 @@ fn split<B: Block>(rows: &B) -> Vec<B> {
     let hashes = rows.hashes();
     let count = hashes.len().div_ceil(BLOCK_ROWS);
     let size = hashes.len().div_ceil(count.max(1));
-    let (mut blocks, mut start) = (Vec::with_capacity(count), 0);
+    let mut blocks = Vec::with_capacity(count);
+    let mut start = 0;
     while start < hashes.len() {
         let last = hashes[hashes.len().min(start + size) - 1];
         let end = hashes.partition_point(|hash| *hash <= last);

@@ -26,7 +26,8 @@ impl JourneysService {
         call: &CallContext,
         request: &v1::CopyJourneyRequest,
     ) -> Result<v1::CopyJourneyResponse, Status> {
-        let (space, by) = (workspace(&request.workspace)?, actor(&request.actor)?);
+        let space = workspace(&request.workspace)?;
+        let by = actor(&request.actor)?;
         let from = self.readable_source(call, space, &request.from_workspace)?;
         // An open cluster would otherwise create a workspace for a mistyped name.
         if !workspaces::exists(&self.api, &self.api.catalog.state(), space) {

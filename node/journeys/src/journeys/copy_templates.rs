@@ -28,13 +28,15 @@ pub(super) async fn copy(
     journey: &Compiled,
     text: &str,
 ) -> Result<(Vec<String>, Vec<String>), Status> {
-    let (space, by) = (workspace(&request.workspace)?, actor(&request.actor)?);
+    let space = workspace(&request.workspace)?;
+    let by = actor(&request.actor)?;
     let source = api.actions.templates(workspace(&request.from_workspace)?);
     let before = api.actions.templates(space);
     let may_save =
         call.caller.require(&api.catalog.access(), Permission::JourneysPublish, space).is_ok();
     let with_history = api.require(Feature::TemplateHistory).is_ok();
-    let (mut copied, mut kept) = (Vec::new(), Vec::new());
+    let mut copied = Vec::new();
+    let mut kept = Vec::new();
     if may_save {
         kept.extend(copy_pictures(api, call, request, text).await?);
     }
@@ -86,7 +88,8 @@ async fn copy_pictures(
     request: &v1::CopyJourneyRequest,
     text: &str,
 ) -> Result<Vec<String>, Status> {
-    let (space, by) = (workspace(&request.workspace)?, actor(&request.actor)?);
+    let space = workspace(&request.workspace)?;
+    let by = actor(&request.actor)?;
     let before = api.catalog.texts(TextKind::Picture);
     let used: Vec<_> = before
         .of(workspace(&request.from_workspace)?)

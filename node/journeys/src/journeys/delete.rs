@@ -68,7 +68,8 @@ impl JourneysService {
         request: &v1::DeleteJourneyRequest,
         earlier: Option<&JourneyView>,
     ) -> Result<u64, Status> {
-        let (state, deleted) = (earlier.map_or(Draining, |j| state_to(j.state)), earlier.is_none());
+        let state = earlier.map_or(Draining, |j| state_to(j.state));
+        let deleted = earlier.is_none();
         let key = (space.to_owned(), request.journey.clone());
         let changed = self.api.catalog.change(actor(&request.actor)?, call.left(), |now| {
             if !now.journeys.contains_key(&key) {
@@ -101,7 +102,8 @@ impl JourneysService {
         let name = &request.journey;
         let (counters, _) = super::figures::exact(&self.api, call, space, name).await?;
         let total = counters.total(space, name, request.version);
-        let (inside, waiting) = (total.active(), total.entries.waiting);
+        let inside = total.active();
+        let waiting = total.entries.waiting;
         if waiting > 0 {
             let text = format!(
                 "customers are waiting to enter {name}: discard their entries with `sojourn journey deactivate {name} --mode \

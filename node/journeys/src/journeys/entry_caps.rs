@@ -95,7 +95,8 @@ async fn ask_owner(
         let mut requests = Vec::new();
         for waiter in batch {
             let reservation = waiter.request.encode_to_vec().into();
-            let (mut peer, request) = (peer.clone(), ReserveEntryRequest { reservation });
+            let mut peer = peer.clone();
+            let request = ReserveEntryRequest { reservation };
             requests.push(async move {
                 let response = peer.reserve_entry(request).await;
                 response.map(|r| r.into_inner().granted).map_err(message)

@@ -60,7 +60,8 @@ pub async fn present(
         (shard, counters)
     });
     let mut all = Tally::default();
-    let (mut positions, mut missing) = (Vec::new(), Vec::new());
+    let mut positions = Vec::new();
+    let mut missing = Vec::new();
     for (shard, answer) in futures::future::join_all(asked).await {
         match answer {
             Ok((counters, position)) => {

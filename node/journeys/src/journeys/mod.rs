@@ -123,7 +123,8 @@ impl JourneysService {
             ..self.known(space)
         };
         let templates = self.api.actions.templates(space);
-        let (api, space) = (self.api.clone(), space.to_owned());
+        let api = self.api.clone();
+        let space = space.to_owned();
         let compile = move || -> Result<Checked, Vec<Problem>> {
             let named = templates.all().filter(|t| text.contains(&t.journey));
             let lacking = named.filter(|t| templates.lacks_unsubscribe_link(&t.journey));

@@ -15,7 +15,8 @@ pub fn saving(
     request: &v1::PutPictureRequest,
     space: &str,
 ) -> Result<Option<DraftChange>, String> {
-    let (name, data) = (request.name.as_str(), &request.data);
+    let name = request.name.as_str();
+    let data = &request.data;
     let old = all.get(space, name);
     if old.is_some_and(|old| old.data == *data) {
         return Ok(None);

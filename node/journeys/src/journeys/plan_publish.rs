@@ -28,7 +28,8 @@ pub(crate) fn numbered<'a>(
     live: u32,
     sha256: &[u8],
 ) -> Numbered {
-    let (mut last, mut same) = (0, None);
+    let mut last = 0;
+    let mut same = None;
     for (version, published) in versions {
         last = last.max(version);
         if published == sha256 {

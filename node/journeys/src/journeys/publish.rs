@@ -85,8 +85,11 @@ impl JourneysService {
         let name = checked.compiled.name.clone();
         let sha = sha2::Sha256::digest(request.text.as_bytes()).to_vec();
         let key = (space.to_owned(), name.clone());
-        let (mut version, mut unchanged, mut other) = (0, false, None);
-        let (mut rollout, mut earlier_rollout) = (None, None);
+        let mut version = 0;
+        let mut unchanged = false;
+        let mut other = None;
+        let mut rollout = None;
+        let mut earlier_rollout = None;
         let position = self
             .api
             .catalog

@@ -95,7 +95,8 @@ pub(crate) fn of_timeline(
         if !found.has_room() {
             break;
         }
-        let (at, occurred) = (Time(entry.at), Time(entry.occurred));
+        let at = Time(entry.at);
+        let occurred = Time(entry.occurred);
         entry.parts.retain(|part| part.journey == journey);
         for part in &entry.parts {
             let events = part.events.iter();

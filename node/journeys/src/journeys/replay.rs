@@ -127,10 +127,8 @@ fn of_shard(
     let (customers, mut more) = customers(shard, asked, limit, until)?;
     let now = sojourn_engine::clock::wall();
     let late = || (Instant::now() >= until).then(|| "the replay ran out of time".to_owned());
-    let (mut live, mut text) = (
-        Replay::new(asked.live.clone()).with_audiences(&asked.audiences),
-        Replay::new(asked.text.clone()).with_audiences(&asked.audiences),
-    );
+    let mut live = Replay::new(asked.live.clone()).with_audiences(&asked.audiences);
+    let mut text = Replay::new(asked.text.clone()).with_audiences(&asked.audiences);
     let mut response = v1::ReplayResponse::default();
     let mut left_out = LeftOut::default();
     for (hash, customer) in customers {
@@ -191,8 +189,10 @@ fn inputs(
     hash: u64,
     record: Identifier,
 ) -> Result<Option<(Identifier, Recorded)>, Status> {
-    let (api, call) = (&*asked.api, &asked.call);
-    let (workspace, journey) = (&asked.filter.workspace, &asked.live.name);
+    let api = &*asked.api;
+    let call = &asked.call;
+    let workspace = &asked.filter.workspace;
+    let journey = &asked.live.name;
     if is_on(api, workspace) {
         let runtime = tokio::runtime::Handle::current();
         let customer = runtime.block_on(customer_or_empty(api, call, workspace, &record))?;

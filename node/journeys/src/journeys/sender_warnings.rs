@@ -16,7 +16,8 @@ pub(super) fn add(
     library: &Library,
     checked: &mut Checked,
 ) {
-    let (senders, relay) = (api.actions.senders(space), api.actions.relay_for(space));
+    let senders = api.actions.senders(space);
+    let relay = api.actions.relay_for(space);
     let relay = relay.as_deref();
     if !senders.is_restricted() {
         return;

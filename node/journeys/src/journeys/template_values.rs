@@ -116,8 +116,10 @@ pub fn by_template(
 
 /// Adds warnings about a journey that was compiled from `text`, and about its other versions that still have customers.
 pub(super) async fn add(api: &ApiContext, space: &str, text: &str, checked: &mut Checked) {
-    let (library, view) = (api.actions.templates(space), api.catalog.newest());
-    let (name, mut found) = (&checked.compiled.name, BTreeMap::new());
+    let library = api.actions.templates(space);
+    let view = api.catalog.newest();
+    let name = &checked.compiled.name;
+    let mut found = BTreeMap::new();
     for gap in gaps(&checked.compiled, &library) {
         let help = "declare a variable, pass the value in the email's `with`, or give it a default in the template";
         found.insert(gap.describe("this journey"), (gap, Some(help.to_owned())));

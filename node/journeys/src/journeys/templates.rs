@@ -66,10 +66,11 @@ fn accepts_entries(journey: &JourneyView, version: u32) -> bool {
 
 /// Whether a computed name spells this one out, or has its fixed start and end, as `offer_{{ vars.plan }}` has for `offer_pro`.
 fn can_produce(computed: &Template, name: &str) -> bool {
-    let (source, written) = (&computed.source, computed.written().text);
+    let source = &computed.source;
+    let written = computed.written().text;
     let pieces = || written.trim().split([OPEN, CLOSE]);
-    let (start, end) =
-        (pieces().next().unwrap_or_default(), pieces().next_back().unwrap_or_default());
+    let start = pieces().next().unwrap_or_default();
+    let end = pieces().next_back().unwrap_or_default();
     if start.is_empty() && end.is_empty() {
         let fits = |part: &str| {
             part == name || (part.ends_with('_') && name.starts_with(part) && !name.contains('.'))
@@ -105,7 +106,9 @@ fn check_kinds(all: &Texts, new: &CatalogDraft) -> Result<(), String> {
     let default = split_name(&new.journey).0;
     let relative = all.of(&new.workspace).find(|saved| split_name(&saved.journey).0 == default);
     if let Some(saved) = relative.filter(|saved| kind(saved) != kind(new)) {
-        let (name, old, new) = (&saved.journey, kind(saved), kind(new));
+        let name = &saved.journey;
+        let old = kind(saved);
+        let new = kind(new);
         return Err(format!(
             "`{name}` is a {old}: give the {new} another name, or delete the {old} first"
         ));

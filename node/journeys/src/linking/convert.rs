@@ -49,7 +49,8 @@ pub(crate) fn describe(step: &stored::LinkStep) -> Option<String> {
                 (None, Some(by)) => manual(&by),
                 (None, None) => "by a backfill".to_owned(),
             };
-            let (identifier, into) = (shown(&link.identifier), shown(&link.into));
+            let identifier = shown(&link.identifier);
+            let into = shown(&link.into);
             let mut text = format!("linked {identifier} to {into} {how}");
             if !adopt.left_out.is_empty() {
                 text.push_str("; there was no room for ");

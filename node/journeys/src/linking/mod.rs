@@ -100,7 +100,8 @@ impl LinkingService {
         call: &CallContext,
         request: &v1::PutIdentitySettingsRequest,
     ) -> Result<v1::PutIdentitySettingsResponse, Status> {
-        let (space, by) = (workspace(&request.workspace)?, actor(&request.actor)?);
+        let space = workspace(&request.workspace)?;
+        let by = actor(&request.actor)?;
         let sent = request.settings.clone().unwrap_or_default();
         let ignored = identifiers("settings.ignored", &sent.ignored)?;
         let new = Settings::new(sent.names, sent.shared, ignored)
@@ -215,7 +216,8 @@ impl LinkingService {
         let mut response =
             preview::merge(&self.api, &call, space, &settings, [&ours, &theirs]).await?;
         if let Some(by) = by.filter(|_| !response.unchanged) {
-            let (api, id) = (&self.api, &request.id);
+            let api = &self.api;
+            let id = &request.id;
             let key = commands::merge(api, &call, space, &from, &into, by, id).await?;
             let merged = customer_or_empty(api, &call, space, &key).await?;
             if !merged.owns(&from) {

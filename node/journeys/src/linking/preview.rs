@@ -90,7 +90,8 @@ async fn positions(
         let runs = runs.filter(|run| other.runs.iter().any(|rival| competes(run, rival)));
         contested.extend(runs.map(|run| run.id(workspace, &side.key)));
     }
-    let (executions, mut positions) = (ExecutionsService::from(api.clone()), Vec::new());
+    let executions = ExecutionsService::from(api.clone());
+    let mut positions = Vec::new();
     for id in contested {
         let request = v1::GetExecutionRequest {
             execution: Some(v1::ExecutionRef {
@@ -149,7 +150,8 @@ fn warnings(settings: &Settings, sides: [&Customer; 2]) -> Vec<String> {
     let personal = settings.names.iter().filter(|n| !settings.shared.contains(*n));
     let mut differing = personal.filter_map(|name| {
         let [ours, theirs] = sides.map(|side| side.owned().find(|i| i.name == *name));
-        let (ours, theirs) = (&ours?.value, &theirs?.value);
+        let ours = &ours?.value;
+        let theirs = &theirs?.value;
         Some(format!(
             "their `{name}` values differ ({ours} and {theirs}), so check that they are one person"
         ))

@@ -47,9 +47,11 @@ impl Cursor {
         workspace: &str,
         matches: impl Fn(&Customer) -> bool + Send + 'static,
     ) -> Result<(Vec<Arc<Customer>>, String), Status> {
-        let (workspace, shards) = (workspace.to_owned(), api.shards.count());
+        let workspace = workspace.to_owned();
+        let shards = api.shards.count();
         reading(move || {
-            let (mut found, until) = (Vec::new(), Instant::now() + PAGE_TIME);
+            let mut found = Vec::new();
+            let until = Instant::now() + PAGE_TIME;
             let is_late = || Instant::now() >= until;
             let after = self.after.map(|hash| hash.0);
             let stopped = each_customer(&*shard, &workspace, after, is_late, |_, customer| {
@@ -77,7 +79,8 @@ pub(crate) async fn conflicts(
     call: CallContext,
     request: v1::ListConflictsRequest,
 ) -> Result<v1::ListConflictsResponse, Status> {
-    let (api, space) = (&*service.api, workspace(&request.workspace)?);
+    let api = &*service.api;
+    let space = workspace(&request.workspace)?;
     let cursor = Cursor::parse(api, &request.page_token)?;
     if !is_on(api, space) {
         return Ok(v1::ListConflictsResponse::default());
@@ -101,9 +104,12 @@ pub(crate) async fn backfill(
     call: CallContext,
     request: v1::BackfillRequest,
 ) -> Result<v1::BackfillResponse, Status> {
-    let (api, space) = (&*service.api, workspace(&request.workspace)?);
+    let api = &*service.api;
+    let space = workspace(&request.workspace)?;
     let cursor = Cursor::parse(api, &request.page_token)?;
-    let (settings, apply, call) = (&settings(api, space)?, request.apply, &call);
+    let settings = &settings(api, space)?;
+    let apply = request.apply;
+    let call = &call;
     let here = |shard: Arc<Shard>, _| async move {
         let rules = settings.clone();
         let has_unlinked = move |customer: &Customer| !rules.unlinked(customer).is_empty();
@@ -140,7 +146,8 @@ async fn link_all(
     key: Identifier,
 ) -> Result<(u64, u64), Status> {
     let mut tried: Vec<Identifier> = Vec::new();
-    let (mut linked, mut conflicts) = (0, 0);
+    let mut linked = 0;
+    let mut conflicts = 0;
     loop {
         let customer = customer_or_empty(api, call, workspace, &key).await?;
         let unlinked = settings.unlinked(&customer);

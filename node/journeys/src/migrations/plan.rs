@@ -49,7 +49,8 @@ impl JourneysService {
         let shards = call.shards(0, self.api.shards.count()).count();
         let slice = call.left() / u32::try_from(shards.max(4)).unwrap_or(u32::MAX) * 3 / 4;
         let here = |shard: Arc<Shard>, until| {
-            let (checked, filter) = (checked.clone(), filter.clone());
+            let checked = checked.clone();
+            let filter = filter.clone();
             reading(move || {
                 let summary = of_shard(&shard, &checked, &filter, Instant::now() + slice, until);
                 summary.map_err(|e| unreadable(&e))
@@ -95,7 +96,8 @@ fn of_shard(
     try_until: Instant,
     until: Instant,
 ) -> Result<v1::PlanMigrationResponse, ReadError> {
-    let (workspace, journey) = (filter.workspace.as_str(), &checked.old.name);
+    let workspace = filter.workspace.as_str();
+    let journey = &checked.old.name;
     let view = shard.view();
     let state = view.workspace(workspace).map(|w| w.state(journey));
     let mut moment = Moment::now(sojourn_engine::clock::wall());
@@ -165,7 +167,8 @@ impl Trial<'_> {
 
     /// The customer, with their current memberships and activity.
     fn customer(&self, hash: u64, known: &CustomerState) -> Result<Arc<Customer>, ReadError> {
-        let (index, now) = (index(&self.shard.view(), self.workspace), self.moment.at);
+        let index = index(&self.shard.view(), self.workspace);
+        let now = self.moment.at;
         let customer = match membership::current(self.shard, &index, hash, known, now)? {
             Cow::Borrowed(_) => known.customer.clone(),
             Cow::Owned(updated) => Arc::new(updated),

@@ -37,7 +37,8 @@ pub(crate) fn owed(shard: &Shard, item: &WorkItem) -> Option<Owed> {
 
 /// The same, with its execution.
 fn open(shard: &Shard, item: &WorkItem) -> Option<(Owed, Arc<Execution>)> {
-    let (who, key) = (&item.customer, &item.key);
+    let who = &item.customer;
+    let key = &item.key;
     let state = shard.context.state.lock();
     let customer = state.customer(who.hash, &who.workspace, &who.key).ok()??;
     let execution = customer.execution(&key.journey, key.instance.as_deref(), key.run)?;
@@ -88,10 +89,12 @@ fn of_shard(
     let rank = |item: &WorkItem| {
         (item.times.due.unwrap_or(i64::MAX), item.times.opened.unwrap_or_default())
     };
-    let (mut items, mut tasks) = (shard.work.tasks(space), Vec::new());
+    let mut items = shard.work.tasks(space);
+    let mut tasks = Vec::new();
     items.retain(|item| request.queue.is_empty() || item.to == request.queue);
     items.sort_by_cached_key(rank);
-    let (who, mut best) = (&request.claimed_by, best.lock());
+    let who = &request.claimed_by;
+    let mut best = best.lock();
     for item in &items {
         if best.len() > most(request) && best.last().is_some_and(|last| last.0 < rank(item)) {
             break;
@@ -163,9 +166,12 @@ impl TasksService {
         request: v1::ListTasksRequest,
     ) -> Result<v1::ListTasksResponse, Status> {
         let space = workspace(&request.workspace)?.to_owned();
-        let (most, best) = (most(&request), Arc::new(Mutex::default()));
+        let most = most(&request);
+        let best = Arc::new(Mutex::default());
         let here = |shard: Arc<Shard>, _| {
-            let (space, request, best) = (space.clone(), request.clone(), Arc::clone(&best));
+            let space = space.clone();
+            let request = request.clone();
+            let best = Arc::clone(&best);
             reading(move || {
                 let mut tasks = of_shard(&shard, &space, &request, &best);
                 let more = first(&mut tasks, most);

@@ -36,7 +36,8 @@ fn predict(
     action: u64,
     what: CommandKind,
 ) -> Result<v1::PreviewTaskResponse, Status> {
-    let (before, compiled) = (&*found.execution, found.compiled()?);
+    let before = &*found.execution;
+    let compiled = found.compiled()?;
     let gate = match found.journey_state() {
         JourneyState::Held | JourneyState::Dropped => Gate::Held,
         JourneyState::Active | JourneyState::Draining => Gate::Open,

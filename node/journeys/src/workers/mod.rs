@@ -97,7 +97,8 @@ async fn find_call(
     };
     let mut records = bucket.iter().filter(|c| c.workspace == workspace);
     if let Some(to) = records.clone().find_map(|c| c.linking.moved_to(id.execution)) {
-        let (hash, execution) = (customer_hash(workspace, to), Some(id.execution));
+        let hash = customer_hash(workspace, to);
+        let execution = Some(id.execution);
         return Err(moved(Location { hash, execution }));
     }
     Ok(records.find_map(|record| WorkItem::find(record, id.execution, id.number)))
@@ -305,7 +306,8 @@ impl WorkersService {
             self.wait(&call, &request, &space, until).await;
             if !call.forwarded {
                 // The caller may have lost access while it waited.
-                let (state, caller) = (self.api.catalog.access(), call.caller);
+                let state = self.api.catalog.access();
+                let caller = call.caller;
                 caller.check(&state, clock::wall().0)?;
                 caller.require(&state, Permission::ActionsWork, &space)?;
             }
@@ -332,7 +334,8 @@ impl WorkersService {
         }
         let attempt = |call: CallContext, hash| async move {
             let here = |shard| self.settle_here(shard, hash, &call, request);
-            let (shard, method) = (self.api.shards.of(hash), rpc::workers::Settle);
+            let shard = self.api.shards.of(hash);
+            let method = rpc::workers::Settle;
             let owners = &self.api.owners;
             owners.at_owner(&call, Kind::Change, shard, request, here, method).await
         };

@@ -102,7 +102,8 @@ impl WorkersService {
                 if free == 0 {
                     std::future::pending::<()>().await;
                 }
-                let (call, until) = (opened.renewed(Instant::now()), Instant::now() + LOOK_AGAIN);
+                let call = opened.renewed(Instant::now());
+                let until = Instant::now() + LOOK_AGAIN;
                 self.wait(&call, &asked, space, until).await;
             };
             let message = tokio::select! {

@@ -37,7 +37,8 @@ pub(super) async fn page(
     let confirms = method == Method::POST && body.trim_ascii() == b"action=confirm";
     let mut page = Page::new(&visit, &headers);
     page.has_footnote = false;
-    let (words, fields) = (page.words, [("action".to_owned(), "confirm".to_owned())]);
+    let words = page.words;
+    let fields = [("action".to_owned(), "confirm".to_owned())];
     let (status, heading) = match standing(&visit, topic, confirms).await {
         Ok(Standing::Subscribed) => (StatusCode::OK, words.joined_topic),
         Ok(Standing::Refused) => (StatusCode::CONFLICT, words.unchanged),

@@ -84,7 +84,8 @@ impl<'a> Page<'a> {
     }
 
     pub fn respond(self, status: StatusCode, heading: &str) -> Response {
-        let (actions, link) = (&self.visit.api.actions, &self.visit.link);
+        let actions = &self.visit.api.actions;
+        let link = &self.visit.link;
         let language = Some(self.language.as_str()).filter(|tag| !tag.is_empty());
         let brand = actions.templates(&link.workspace).brand(&link.text("template"), language);
         let name = brand.name.or_else(|| actions.relay_for(&link.workspace)?.from().name.clone());
@@ -97,7 +98,8 @@ impl<'a> Page<'a> {
         let Wording { language, direction, required, .. } = self.words;
         let footnote =
             if self.has_footnote { format!("<small>{required}</small>") } else { String::new() };
-        let (heading, forms) = (escape_html(heading), &self.forms);
+        let heading = escape_html(heading);
+        let forms = &self.forms;
         let html = format!(
             "<!DOCTYPE html>\n<html lang=\"{language}\" dir=\"{direction}\"><head><meta charset=\"utf-8\">\
              <meta name=\"viewport\" content=\"width=device-width, initial-scale=1\"><meta name=\"robots\" content=\"noindex\">\
@@ -118,9 +120,11 @@ fn hidden(name: &str, value: &str) -> String {
 
 /// The language of the journey that sent the email, or else the workspace's.
 fn default_language(visit: &Visit) -> Option<String> {
-    let (catalog, link) = (&visit.api.catalog, &visit.link);
+    let catalog = &visit.api.catalog;
+    let link = &visit.link;
     let of_journey = || {
-        let (view, version) = (catalog.newest(), link.text("version").parse().ok()?);
+        let view = catalog.newest();
+        let version = link.text("version").parse().ok()?;
         let compiled =
             Catalog::version(view.workspace(&link.workspace)?, &link.text("journey"), version)?;
         compiled.base.language_for(&Customer::new(link.customer.clone()))

@@ -109,7 +109,8 @@ pub async fn submit(
     let Some(link) = read(&api, LinkKind::Unsubscribe, &token) else {
         return notice(StatusCode::NOT_FOUND, INCOMPLETE, "");
     };
-    let (visit, form) = (Visit::of(api, link).await, Form::read(&body));
+    let visit = Visit::of(api, link).await;
+    let form = Form::read(&body);
     let mut page = Page::new(&visit, &headers);
     let result = match (form.get("action"), visit.topic()) {
         (Some("save" | "undo" | "undo_all"), _) if !visit.is_complete => Err(unknown_customer()),

@@ -42,7 +42,8 @@ pub(super) struct Consent {
 impl Visit {
     /// Reads the consent of the reader, whose record is `customer`.
     pub async fn consent(&self, customer: Option<&Customer>) -> Result<Consent, Status> {
-        let (call, space) = (CallContext::internal(), &self.link.workspace);
+        let call = CallContext::internal();
+        let space = &self.link.workspace;
         let mut who = customer.map(Subscriber::of).unwrap_or_default();
         who.addresses = customer.map(covered_addresses).unwrap_or_default();
         who.addresses.extend(self.address.clone());

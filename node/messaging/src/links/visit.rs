@@ -98,7 +98,8 @@ impl Visit {
     }
 
     fn receiving_customer(&self, origin: &Origin) -> Option<(Identifier, Time)> {
-        let (link, customer) = (&self.link, &origin.customer);
+        let link = &self.link;
+        let customer = &origin.customer;
         let to = link.text("to");
         // An address that has been unlinked since is a customer of its own.
         if let Ok(address) = Identifier::new("email", bare(&to))

@@ -78,8 +78,10 @@ impl PicturesService {
         call: &CallContext,
         request: &v1::PutPictureRequest,
     ) -> Result<v1::Picture, Status> {
-        let (space, by) = (workspace(&request.workspace)?, actor(&request.actor)?);
-        let (name, data) = (request.name.as_str(), &request.data);
+        let space = workspace(&request.workspace)?;
+        let by = actor(&request.actor)?;
+        let name = request.name.as_str();
+        let data = &request.data;
         validate(name, data)?;
         let save = |all: &Texts| saving(all, request, space);
         let catalog = &self.api.catalog;
@@ -120,8 +122,10 @@ impl PicturesService {
         call: &CallContext,
         request: &v1::DeletePictureRequest,
     ) -> Result<v1::DeletePictureResponse, Status> {
-        let (space, by) = (workspace(&request.workspace)?, actor(&request.actor)?);
-        let (catalog, name) = (&self.api.catalog, request.name.as_str());
+        let space = workspace(&request.workspace)?;
+        let by = actor(&request.actor)?;
+        let catalog = &self.api.catalog;
+        let name = request.name.as_str();
         let mut deleted = false;
         let remove = |all: &Texts| {
             let Some(old) = all.get(space, name) else {

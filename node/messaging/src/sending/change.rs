@@ -34,7 +34,8 @@ async fn commit(
         if !is_known {
             return Err(format!("there is no workspace {scope}"));
         }
-        let (scope, step) = (scope.to_owned(), choose(state)?);
+        let scope = scope.to_owned();
+        let step = choose(state)?;
         Ok(step.is_some().then_some(Change::Sending(SendingChange { scope, step })))
     };
     let changed = api.catalog.change(fields::actor(actor)?, call.left(), prepare);
@@ -142,7 +143,8 @@ pub(super) async fn finish_discards(api: SendingService) {
 }
 
 async fn finish_discard(api: &SendingService, pause: &SendingPause) -> Result<(), Status> {
-    let (call, scope) = (CallContext::internal(), &pause.workspace);
+    let call = CallContext::internal();
+    let scope = &pause.workspace;
     let shards = status::ask_shards(api, &call, scope, false).await;
     let total: Option<u64> = shards.into_iter().map(|shard| shard?.discarded).sum();
     let Some(total) = total else { return Ok(()) };

@@ -43,7 +43,8 @@ impl SendingService {
 
     async fn discard(&self, call: &CallContext, request: &v1::DiscardMessagesRequest) -> Outcome {
         let scope = workspace(&request.workspace)?;
-        let (actor, journey) = (&request.actor, &request.journey);
+        let actor = &request.actor;
+        let journey = &request.journey;
         change::discard(self, call, scope, actor, request.revision, journey).await
     }
 

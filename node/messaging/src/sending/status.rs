@@ -156,7 +156,8 @@ async fn ask_shard(
         let mut response =
             v1::ShardSending { status: None, discarded: shard.discarded(&request.scope) };
         if request.count {
-            let (scope, until) = (request.scope.clone(), Instant::now() + call.left() * 3 / 4);
+            let scope = request.scope.clone();
+            let until = Instant::now() + call.left() * 3 / 4;
             let template = Some(request.template.clone()).filter(|name| !name.is_empty());
             // Without a permit by the deadline, the count returns at once as partial.
             let permit = timeout_at(until, api.scans.clone().acquire_owned()).await;

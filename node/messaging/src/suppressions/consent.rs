@@ -62,7 +62,8 @@ pub(super) async fn set(
     call: &CallContext,
     request: &v1::SetConsentRequest,
 ) -> Result<v1::SetConsentResponse, Status> {
-    let (space, by) = (workspace(&request.workspace)?, actor(&request.actor)?);
+    let space = workspace(&request.workspace)?;
+    let by = actor(&request.actor)?;
     let named = identifier("customer", request.customer.clone())?;
     let key = identifier_to(&named);
     let signal = v1::Signal {
@@ -111,7 +112,8 @@ pub(super) async fn set(
 /// Makes a customer's consent lasting, if they have inherited an opt-out from an erased record.
 async fn end_inherited(api: &ApiContext, space: &str, key: &Identifier) -> Result<(), Status> {
     let customer = topics::resolve(api, space, key).await?;
-    let (call, who) = (CallContext::internal(), Subscriber::of(&customer));
+    let call = CallContext::internal();
+    let who = Subscriber::of(&customer);
     let listing = listing::of(api, &call, space, &who, false).await?;
     if !listing.inherited.is_empty() {
         let entries = api.catalog.state().lasting_consent(space, &customer);

@@ -88,7 +88,8 @@ pub(crate) async fn add(
         let text = format!("expected at most {} entries", limits::SUPPRESSIONS_AT_ONCE);
         return Err(errors::invalid_field("suppressions", text));
     }
-    let (space, by) = (workspace(&request.workspace)?, actor(&request.actor)?);
+    let space = workspace(&request.workspace)?;
+    let by = actor(&request.actor)?;
     let now = clock::wall().0;
     let mut response = v1::AddSuppressionsResponse::default();
     let mut valid = Vec::new();
@@ -270,11 +271,13 @@ pub(super) async fn list(
     let state = api.catalog.state();
     let search = search_text(&request.search);
     let list = &state.suppressions;
-    let (reason, topic) = (request.reason, request.topic.clone());
+    let reason = request.reason;
+    let topic = request.topic.clone();
     let is_wanted = move |entry: &Suppression| {
         has_reason(entry, reason) && topic.as_ref().is_none_or(|topic| *topic == entry.topic)
     };
-    let (total, has_topics) = (list.count_for_addresses(space) as u64, list.has_topics(space));
+    let total = list.count_for_addresses(space) as u64;
+    let has_topics = list.has_topics(space);
     let to_page = move |mut entries: Vec<Suppression>| {
         let next = entries.get(size).map(Token::at);
         entries.truncate(size);
@@ -303,7 +306,8 @@ pub(super) async fn list(
     }
     let mut entries = restored_entries(&state, space, &request.search);
     entries.retain(|entry| is_wanted(entry) && entry_key(entry) >= from);
-    let (list, space) = (list.clone(), space.to_owned());
+    let list = list.clone();
+    let space = space.to_owned();
     let page = tokio::task::spawn_blocking(move || {
         entries.extend(list.search(&space, from, reason, &search).filter(is_wanted).take(size + 1));
         entries.sort_by_cached_key(entry_key);

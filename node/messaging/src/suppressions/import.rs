@@ -51,7 +51,8 @@ pub(super) async fn import(
     }
     file.check_consent().map_err(unanswered)?;
     if file.has_topics() {
-        let (space, nobody) = (workspace(&request.workspace)?, Subscriber::default());
+        let space = workspace(&request.workspace)?;
+        let nobody = Subscriber::default();
         let topics = super::topics::choices(api, call, space, &nobody).await?;
         file.set_topics(topics.into_iter().map(|choice| choice.topic));
     }
@@ -92,7 +93,8 @@ async fn reading<T: Send + 'static>(
     turn: &Arc<OwnedSemaphorePermit>,
     read: impl FnOnce() -> Result<T, String> + Send + 'static,
 ) -> Result<T, Status> {
-    let (until, turn) = (call.until.into_std(), turn.clone());
+    let until = call.until.into_std();
+    let turn = turn.clone();
     let read = tokio::task::spawn_blocking(move || {
         let _turn = turn;
         read_until(until, read)

@@ -30,7 +30,8 @@ impl SuppressionsService {
         call: CallContext,
         mut request: v1::AddSuppressionsRequest,
     ) -> Result<v1::AddOptOutsResponse, Status> {
-        let (space, entries) = (workspace(&request.workspace)?, &mut request.suppressions);
+        let space = workspace(&request.workspace)?;
+        let entries = &mut request.suppressions;
         if entries.len() > SUPPRESSIONS_AT_ONCE || !entries.iter().all(is_allowed) {
             let why = format!(
                 "expected at most {SUPPRESSIONS_AT_ONCE} opt-outs, bounces or complaints; use Suppressions.Add for manual \

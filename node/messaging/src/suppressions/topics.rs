@@ -152,7 +152,8 @@ async fn set_here(
     who: &Subscriber,
     request: &v1::SetTopicsRequest,
 ) -> Result<v1::SetTopicsResponse, Status> {
-    let (space, by) = (workspace(&request.workspace)?, actor(&request.actor)?);
+    let space = workspace(&request.workspace)?;
+    let by = actor(&request.actor)?;
     validate(api, space, who, request)?;
     let prepare = |state: &CatalogState| -> Result<Option<SuppressionChange>, String> {
         let at = clock::wall().0;
@@ -164,7 +165,8 @@ async fn set_here(
             note: String::new(),
             topic: topic.to_owned(),
         };
-        let (keys, mut add) = (who.keys(space), Vec::new());
+        let keys = who.keys(space);
+        let mut add = Vec::new();
         // A customer's own entries stop their text messages too, and a household may share a number.
         let is_listed =
             |address: &&String| keys.is_empty() || address.contains('@') || is_hashed(address);
@@ -323,7 +325,8 @@ pub(crate) fn check_policy(
     if new.caps.iter().any(|cap| cap.postpone.is_some()) {
         api.require(Feature::PostponingCaps)?;
     }
-    let (old, mut warnings) = (policy(api, space), Vec::new());
+    let old = policy(api, space);
+    let mut warnings = Vec::new();
     for removed in old.topics().iter().filter(|topic| new.topic(&topic.topic).is_none()) {
         let name = removed.topic.as_str();
         let Some(user) = journey_using(api, space, &old, name) else {

@@ -91,16 +91,19 @@ pub(super) async fn render(
             Customer::new(Identifier { name: "id".to_owned(), value: "sample".to_owned() });
         return reading(move || Ok(preview.render(sample, None))).await;
     };
-    let (target, preview) = (&target, &preview);
+    let target = &target;
+    let preview = &preview;
     let attempt = |call: CallContext, hash| async move {
         let here = |shard, seen: ReadFreshness| {
-            let (preview, target) = (Arc::clone(preview), target.at(&call));
+            let preview = Arc::clone(preview);
+            let target = target.at(&call);
             async move {
                 let _room = room(api, &call).await?;
                 reading(move || preview.render_stored(shard, &seen, &target)).await
             }
         };
-        let (shard, method) = (api.shards.of(hash), rpc::templates::Preview);
+        let shard = api.shards.of(hash);
+        let method = rpc::templates::Preview;
         api.owners.read(&call, shard, request, None, here, method).await
     };
     follow(call, target.hash, attempt).await
@@ -188,7 +191,8 @@ impl Preview {
         let base = self.base(execution);
         let to = Recipient::new(&customer, execution.unwrap_or(&blank), &base, now);
         let relay = self.api.actions.relay_for(&self.workspace);
-        let (text, vars) = (self.text.as_deref(), self.vars.clone());
+        let text = self.text.as_deref();
+        let vars = self.vars.clone();
         let mut rendered =
             preview::render(relay.as_deref(), &self.templates, &self.name, text, to, vars);
         rendered.warnings.extend(self.unset_attributes(&rendered.template));
@@ -236,7 +240,8 @@ fn unsaved_text(
     request: &v1::PreviewTemplateRequest,
 ) -> Result<Option<String>, Status> {
     if request.text.len() > limits::DRAFT_BYTES {
-        let (found, limit) = (request.text.len(), limits::DRAFT_BYTES);
+        let found = request.text.len();
+        let limit = limits::DRAFT_BYTES;
         let why = format!("the template has {found} bytes; the limit is {limit}");
         return Err(errors::invalid_field("text", why));
     }

@@ -74,7 +74,8 @@ impl TemplatesService {
         call: &CallContext,
         request: &v1::PutTemplateRequest,
     ) -> Result<v1::PutTemplateResponse, Status> {
-        let (space, by) = (workspace(&request.workspace)?, actor(&request.actor)?);
+        let space = workspace(&request.workspace)?;
+        let by = actor(&request.actor)?;
         let name = stored_name(&request.name);
         let mut new = CatalogDraft {
             workspace: space.to_owned(),
@@ -128,7 +129,8 @@ impl TemplatesService {
         call: &CallContext,
         request: &v1::DeleteTemplateRequest,
     ) -> Result<v1::DeleteTemplateResponse, Status> {
-        let (space, by) = (workspace(&request.workspace)?, actor(&request.actor)?);
+        let space = workspace(&request.workspace)?;
+        let by = actor(&request.actor)?;
         let name = stored_name(&request.name);
         let call = &call.for_upload();
         let (counters, _) = figures::exact(&self.api, call, space, "").await?;
@@ -182,7 +184,8 @@ impl TemplatesService {
             );
             uses = usage::by_template(&self.api, space, &library, &counters);
         }
-        let (api, name) = (self.api.clone(), request.name.clone());
+        let api = self.api.clone();
+        let name = request.name.clone();
         let read = reading(move || {
             let whole = |saved| to_proto(&api, &library, saved);
             let head =
@@ -207,7 +210,8 @@ impl TemplatesService {
         request: v1::ListTemplateRevisionsRequest,
     ) -> Result<v1::ListTemplateRevisionsResponse, Status> {
         let library = self.api.actions.templates(workspace(&request.workspace)?);
-        let (name, wanted) = (&request.name, request.revision);
+        let name = &request.name;
+        let wanted = request.revision;
         let current = library.get(name).ok_or_else(|| not_found(name))?;
         let revisions: Vec<_> = std::iter::once(&**current)
             .chain(&current.earlier)
@@ -238,7 +242,8 @@ fn to_proto(api: &ApiContext, library: &Library, saved: &Arc<CatalogDraft>) -> v
     let parsed = library.parsed(saved).map(|source| (source.unfilled_html(), source.warnings()));
     let (html, mistakes) = parsed.unwrap_or_else(|error| (String::new(), vec![error]));
     let outdated = template::outdated(saved);
-    let (space, actions) = (&saved.workspace, &api.actions);
+    let space = &saved.workspace;
+    let actions = &api.actions;
     let refused = (actions.senders(space)).template_problem(
         library,
         saved,

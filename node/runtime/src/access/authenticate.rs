@@ -89,7 +89,8 @@ pub fn from_secret(
     if !TokenKind::of(secret).is_some_and(|kind| kinds.contains(&kind)) {
         return Err(malformed());
     }
-    let (state, now) = (api.catalog.access(), clock::wall().0);
+    let state = api.catalog.access();
+    let now = clock::wall().0;
     let credential = state.verify(secret, now).map_err(rejected)?;
     let id = CredentialId::new(&credential.id).ok_or_else(malformed)?;
     api.observed.uses.note(id, credential, now);
@@ -100,7 +101,8 @@ pub fn from_secret(
 pub fn any_identity(api: &Arc<ApiContext>) -> impl Interceptor + Clone + Send + Sync + use<> {
     let api = api.clone();
     move |request: Request<()>| -> Result<Request<()>, Status> {
-        let (headers, extensions) = (request.metadata().as_ref(), request.extensions());
+        let headers = request.metadata().as_ref();
+        let extensions = request.extensions();
         let operation = "/grpc.reflection.v1.ServerReflection/ServerReflectionInfo";
         admit_identity(&api, Rule::AnyIdentity, operation, headers, extensions)?;
         Ok(request)

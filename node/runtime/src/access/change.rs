@@ -126,7 +126,8 @@ pub async fn ask_nodes(
     request: v1::GetNodeAccessRequest,
 ) -> Vec<(NodeId, Option<v1::GetNodeAccessResponse>)> {
     let until = call.until.min(Instant::now() + CONFIRM_WITHIN);
-    let (call, request) = (&CallContext { until, ..*call }, &request);
+    let call = &CallContext { until, ..*call };
+    let request = &request;
     let cluster = api.topology.cluster();
     let reachable = &api.owners.others();
     let others = cluster

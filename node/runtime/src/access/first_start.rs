@@ -53,7 +53,8 @@ fn add_administrator(
     secret: &str,
     change: &mut AccessChange,
 ) -> Result<(), String> {
-    let (id, now) = (state.next_principal(), clock::wall().0);
+    let id = state.next_principal();
+    let now = clock::wall().0;
     change.put_principals.push(Principal {
         id,
         name: ACCOUNT.to_owned(),

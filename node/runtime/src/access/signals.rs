@@ -45,7 +45,8 @@ impl SourceCheck {
         let Some(changes) = &mut self.changes else {
             return Ok(());
         };
-        let (caller, operation) = (self.caller, self.operation);
+        let caller = self.caller;
+        let operation = self.operation;
         let refuse = |status| refused(api, &caller, operation, workspace, status);
         if self.allowed.as_deref() != Some(workspace) || changes.has_changed().unwrap_or(true) {
             self.allowed = None;
@@ -55,7 +56,8 @@ impl SourceCheck {
             // Opening the stream named no workspace, and a source says more about a program than its user agent.
             let is_stream = [signals::Stream::PATH, signals::SendStream::PATH].contains(&operation);
             if caller.via == Via::Anonymous && is_stream {
-                let (callers, program) = (&api.observed.anonymous, format!("source {source}"));
+                let callers = &api.observed.anonymous;
+                let program = format!("source {source}");
                 callers.note(caller.address, &program, workspace);
             }
             self.sources = caller.sources(&state);

@@ -67,7 +67,8 @@ async fn read_here(
     shard: Option<u16>,
     request: &ReadChainRequest,
 ) -> Result<ReadChainResponse, Status> {
-    let (history, request) = (api.catalog.history().clone(), request.clone());
+    let history = api.catalog.history().clone();
+    let request = request.clone();
     let read = tokio::task::spawn_blocking(move || query::read(&history, shard, &request));
     let read = read.await.map_err(|e| Status::internal(e.to_string()))?;
     read.map_err(|e| with_reason(Code::DataLoss, "unreadable", e.to_string()))

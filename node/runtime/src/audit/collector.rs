@@ -56,7 +56,8 @@ impl Waiting {
         if let Some(same) = self.rows.get_mut(&key) {
             same.count = same.count.saturating_add(1);
         } else if has_room {
-            let (at, count) = (clock::wall().0, 1);
+            let at = clock::wall().0;
+            let count = 1;
             self.rows.insert(key, AuditRow { at, count, ..row.clone() });
         } else {
             return false;

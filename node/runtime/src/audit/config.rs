@@ -25,7 +25,8 @@ impl AuditConfig {
         if KEEP_DAYS_ALLOWED.contains(&self.keep_days) {
             return Ok(());
         }
-        let (days, (least, most)) = (self.keep_days, KEEP_DAYS_ALLOWED.into_inner());
+        let days = self.keep_days;
+        let (least, most) = KEEP_DAYS_ALLOWED.into_inner();
         Err(format!("audit.keep_days is {days}: expected {least} to {most}"))
     }
 }

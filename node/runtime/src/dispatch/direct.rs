@@ -96,7 +96,8 @@ impl Row {
                 .max_decoding_message_size(spec.limit);
             let handler = handler.clone();
             R::Shape::serve(server, request, move |request| {
-                let (api, handler) = (api.clone(), handler.clone());
+                let api = api.clone();
+                let handler = handler.clone();
                 Box::pin(async move {
                     let call = CallContext::of(&request)?;
                     let (metadata, extensions, mut input) = request.into_parts();

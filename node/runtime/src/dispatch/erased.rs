@@ -42,7 +42,8 @@ async fn handle(
 ) -> Result<tonic::Response<Responses<Bytes>>, Status> {
     let call = CallContext::of(&request);
     let (metadata, extensions, encoded) = request.into_parts();
-    let (mut request, call) = (decode(encoded)?, call?);
+    let mut request = decode(encoded)?;
+    let call = call?;
     default_workspace(&api, &call, &spec, request.workspace_mut());
     let headers = (&metadata, &extensions);
     let admission = authorise(&api, &call, &spec, headers, request.workspace())?;
@@ -95,7 +96,8 @@ pub(super) async fn run(
             handler.await
         }
         Prepared::CatalogOwner { encoded, attempt } => {
-            let (path, encode) = (spec.path, &|| encoded.clone());
+            let path = spec.path;
+            let encode = &|| encoded.clone();
             let here = || -> Handling<'static> {
                 let attempt = attempt();
                 Box::pin(async move { attempt.await.map(Response::Encoded) })

@@ -46,7 +46,8 @@ impl Rehearser {
         }
         let call = &CallContext { forwarded: false, ..call.for_upload() };
         let steps = async {
-            let (mut results, mut bytes) = (Vec::new(), 0);
+            let mut results = Vec::new();
+            let mut bytes = 0;
             for step in &request.steps {
                 let result = self.step(api, call, space, step).await;
                 if Instant::now() >= call.until {

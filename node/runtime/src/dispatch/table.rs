@@ -283,11 +283,13 @@ impl<R: Rpc<Request: Scoped>, S: Send + Sync + 'static> Decoded for Call<R, S> {
     }
 
     fn prepare(self: Box<Self>, call: CallContext) -> Prepared {
-        let (service, request) = (self.service, self.request);
+        let service = self.service;
+        let request = self.request;
         match self.handler {
             Handler::Receiver(run) => Prepared::Receiver(run(service, call, request)),
             Handler::CatalogOwner(run) => {
-                let (encoded, request) = (R::encode_request(&request), Arc::new(request));
+                let encoded = R::encode_request(&request);
+                let request = Arc::new(request);
                 let attempt = Box::new(move || run(service.clone(), call, request.clone()));
                 Prepared::CatalogOwner { encoded, attempt }
             }

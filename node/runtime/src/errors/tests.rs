@@ -29,13 +29,15 @@ fn what_the_owner_answered_passes_the_api_unchanged() {
         let direct = status_of(reply.clone());
         let passed = status_of(Reply::Error(item_error(&direct)));
         assert_eq!((direct.code(), direct.message()), (passed.code(), passed.message()));
-        let (direct, passed) = (direct.get_error_details(), passed.get_error_details());
+        let direct = direct.get_error_details();
+        let passed = passed.get_error_details();
         let shown = |d: &ErrorDetails| format!("{:?} {:?}", d.error_info(), d.retry_info());
         assert_eq!(shown(&direct), shown(&passed), "{reply:?}");
     }
     let wrong = invalid_field("signal.type", "expected a slug");
     let passed = status_of(Reply::Error(item_error(&wrong)));
-    let (wrong, passed) = (wrong.get_error_details(), passed.get_error_details());
+    let wrong = wrong.get_error_details();
+    let passed = passed.get_error_details();
     let shown = |d: &ErrorDetails| format!("{:?}", d.bad_request());
     assert_eq!(shown(&wrong), shown(&passed));
 }

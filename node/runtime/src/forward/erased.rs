@@ -77,7 +77,8 @@ impl Owners {
     where
         H: Future<Output = Result<R::Response, Status>> + Send,
     {
-        let (path, encode) = (R::PATH, &|| R::encode_request(request));
+        let path = R::PATH;
+        let encode = &|| R::encode_request(request);
         let here = |shard| erase(here(shard));
         let response = self.boxed_at_owner(call, kind, shard, Outgoing { path, encode }, &here);
         response.await?.into_typed::<R>()
@@ -97,7 +98,8 @@ impl Owners {
     where
         H: Future<Output = Result<R::Response, Status>> + Send,
     {
-        let (path, encode) = (R::PATH, &|| R::encode_request(request));
+        let path = R::PATH;
+        let encode = &|| R::encode_request(request);
         let here = || erase(here());
         let response = self.boxed_at_catalog_owner(call, Outgoing { path, encode }, &here);
         response.await?.into_typed::<R>()
@@ -121,7 +123,8 @@ impl Owners {
     where
         H: Future<Output = Result<R::Response, Status>> + Send,
     {
-        let (path, encode) = (R::PATH, &|| R::encode_request(request));
+        let path = R::PATH;
+        let encode = &|| R::encode_request(request);
         let here = |shard, freshness| erase(here(shard, freshness));
         let response = self.boxed_read(call, shard, Outgoing { path, encode }, options, &here);
         response.await?.into_typed::<R>()
@@ -138,7 +141,8 @@ impl Owners {
         request: &R::Request,
         _: R,
     ) -> Result<R::Response, Status> {
-        let (path, encode) = (R::PATH, &|| R::encode_request(request));
+        let path = R::PATH;
+        let encode = &|| R::encode_request(request);
         let response = self.send(node, call, Outgoing { path, encode });
         response.await?.into_typed::<R>()
     }

@@ -169,7 +169,8 @@ fn of_cluster(status: &ClusterStatus, problems: &mut Problems) {
 }
 
 fn of_history(node: &NodeStatus, status: &ClusterStatus, problems: &mut Problems) {
-    let (id, damage) = (id(node), &node.history_damage);
+    let id = id(node);
+    let damage = &node.history_damage;
     if damage.is_empty() || !node.reachable {
         return;
     }
@@ -340,7 +341,8 @@ fn of_shards(status: &ClusterStatus, problems: &mut Problems) {
     let nodes = |is: fn(&NodeStatus) -> bool| -> Vec<u64> {
         status.nodes.iter().filter(|node| is(node)).map(id).collect()
     };
-    let (away, short) = (nodes(|node| !node.reachable), nodes(|node| node.disk_short));
+    let away = nodes(|node| !node.reachable);
+    let short = nodes(|node| node.disk_short);
     if let Some(unowned) = shards(&|shard| shard.owner == 0) {
         let advice = if away.is_empty() {
             "an election takes a second or two; if this persists, check the logs".to_owned()
@@ -381,7 +383,8 @@ fn of_shards(status: &ClusterStatus, problems: &mut Problems) {
     const APPLY: &str =
         "preview the repair with `sojourn cluster plan`, and start it with `sojourn cluster apply`";
     if let Some(least) = under_replicated(status).map(sound).min() {
-        let (count, wanted) = (under_replicated(status).count(), wanted_replicas(status));
+        let count = under_replicated(status).count();
+        let wanted = wanted_replicas(status);
         let text = format!(
             "{count} of {} shards are under-replicated, down to {least} of {wanted} replicas",
             status.shards.len()

@@ -74,7 +74,8 @@ fn reaches_majority(api: &ApiContext) -> Result<(), String> {
 
 /// Whether a new node has taken over from the one that it replaces. Until then, the cluster cannot afford to lose another.
 fn holds_its_replicas(api: &ApiContext) -> Result<(), String> {
-    let (me, cluster) = (api.membership.me, api.topology.cluster());
+    let me = api.membership.me;
+    let cluster = api.topology.cluster();
     let in_state = |state: NodeState| -> BTreeSet<NodeId> {
         let nodes = cluster.present().filter(|node| state_of(node) == state);
         nodes.map(|node| node.id).collect()
@@ -147,7 +148,8 @@ fn predecessors(cluster: &ClusterState, me: NodeId) -> impl Iterator<Item = Node
 
 /// Whether this node's voting replicas have caught up with their owners.
 fn caught_up(api: &ApiContext) -> Result<(), String> {
-    let (me, heard) = (api.membership.me, api.topology.heard());
+    let me = api.membership.me;
+    let heard = api.topology.heard();
     if api.topology.cluster().present().any(|node| node.id != me && !heard.contains_key(&node.id))
         && !api.arrival.0.load(Ordering::Relaxed)
     {
@@ -177,7 +179,8 @@ pub fn of_cluster(api: &ApiContext) -> Result<String, String> {
     {
         return Err(format!("{}; {}", worst.text, worst.advice));
     }
-    let (mut closed, mut opening) = (Vec::new(), Vec::new());
+    let mut closed = Vec::new();
+    let mut opening = Vec::new();
     for shard in api.shards.all() {
         match &*shard.group.role().borrow() {
             Role::Closed { .. } => closed.push(shard.number.to_string()),

@@ -33,7 +33,8 @@ pub(super) fn expiring(access: &AccessState, now: i64) -> Vec<HealthProblem> {
         if successor_at > used_at.max(token.created_at) {
             return None;
         }
-        let (id, account) = (&token.id, &principal.name);
+        let id = &token.id;
+        let account = &principal.name;
         let verb = if expires_at <= now { "expired" } else { "expires" };
         let advice = if !token.replaced_by.is_empty() {
             format!("give the application its replacement, {}", token.replaced_by)

@@ -78,7 +78,8 @@ async fn call(State(json): State<Arc<JsonApi>>, request: Request) -> Response {
         return (code, [(header::ALLOW, "POST")], error::response(&status)).into_response();
     }
     // The RPC checks this too, but a stranger's body should not be read at all.
-    let (rule, path) = (operation.rule, operation.grpc_path);
+    let rule = operation.rule;
+    let path = operation.grpc_path;
     if let Err(status) = admit_identity(&json.api, rule, path, &parts.headers, &parts.extensions) {
         return error::response(&status);
     }

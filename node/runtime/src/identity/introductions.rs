@@ -312,7 +312,8 @@ impl IdentityService {
         &self,
         request: Request<Introduction>,
     ) -> Result<Response<Introduction>, Status> {
-        let (this, other) = (self.0.clone(), request.into_inner());
+        let this = self.0.clone();
+        let other = request.into_inner();
         let mut refusal = None;
         if other.cluster == this.cluster {
             // Spawned so that a disconnecting caller cannot interrupt the file write.

@@ -81,7 +81,8 @@ pub(crate) async fn settle(
         crate::service_manager::ready("Waiting to join a cluster, or for `sojourn cluster init`");
     }
     let mut request = me.request(new.join_token()?);
-    let (mut until, mut reported) = (Instant::now() + JOIN_WITHIN, String::new());
+    let mut until = Instant::now() + JOIN_WITHIN;
+    let mut reported = String::new();
     loop {
         if config.cluster.bootstrap && !was_member {
             match this.founder.may_begin(seeds).await {

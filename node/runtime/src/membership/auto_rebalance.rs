@@ -194,7 +194,8 @@ fn to_remove(
     spared: &Spared,
     is_overdue: impl Fn(Instant) -> bool,
 ) -> Vec<(NodeId, String)> {
-    let (mut reachable, mut away) = (BTreeSet::from([membership.me]), BTreeMap::new());
+    let mut reachable = BTreeSet::from([membership.me]);
+    let mut away = BTreeMap::new();
     for (node, peer) in membership.topology.heard() {
         if peer.why.is_none() {
             reachable.insert(node);
@@ -226,9 +227,11 @@ async fn begin(
         Wanted::Heal => (Vec::new(), "shards have too few members".to_owned()),
         Wanted::Spread => (Vec::new(), "a node has joined".to_owned()),
     };
-    let (away, voters) = (away(membership), membership.catalog.group().members().voters);
+    let away = away(membership);
+    let voters = membership.catalog.group().members().voters;
     let position = cluster.position;
-    let (id, asked) = (change_id(), wishes.clone());
+    let id = change_id();
+    let asked = wishes.clone();
     // Planning is slow with many shards, so it runs on another thread, on a snapshot.
     let planned =
         tokio::task::spawn_blocking(move || changes::plan(&cluster, &asked, &away, &voters)).await;

@@ -271,7 +271,8 @@ pub fn notes(planned: &Planned) -> Vec<String> {
         let shards = 0..layout.shards();
         shards.map(|n| layout.voters(ShardId(n)).len()).min().unwrap_or(0)
     };
-    let (before, after) = (least(&planned.before), least(&planned.plan.target));
+    let before = least(&planned.before);
+    let after = least(&planned.plan.target);
     let fewer = after < before && after < FEW;
     let mut notes = Vec::new();
     if fewer {

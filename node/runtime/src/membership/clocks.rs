@@ -84,7 +84,8 @@ impl Timekeeper {
     }
 
     async fn compare(&mut self, membership: &ClusterContext) {
-        let (me, cluster) = (membership.me, membership.topology.cluster());
+        let me = membership.me;
+        let cluster = membership.topology.cluster();
         let peers: Vec<NodeId> = cluster.present().map(|n| n.id).filter(|id| *id != me).collect();
         let mut requests = Vec::new();
         for peer in &peers {
@@ -121,7 +122,8 @@ impl Timekeeper {
                 return;
             }
         }
-        let (dir, now) = (self.dir.clone(), clock::read());
+        let dir = self.dir.clone();
+        let now = clock::read();
         let writing = tokio::task::spawn_blocking(move || {
             if let Err(error) = file::write(&dir, now.time(offset), now.steady) {
                 tracing::warn!(%error, "cannot save the time in the data directory");
@@ -134,7 +136,8 @@ impl Timekeeper {
 /// Reads a peer's clocks.
 async fn ask(membership: &ClusterContext, peer: NodeId) -> Option<Sample> {
     let mut client = NodesClient::new(membership.transport.channel(peer).ok()?);
-    let (cluster, asked) = (membership.cluster.clone(), clock::read().steady);
+    let cluster = membership.cluster.clone();
+    let asked = clock::read().steady;
     let response = match client.read_clock(wire::ReadClockRequest { cluster }).await {
         Ok(response) => response.into_inner(),
         Err(status) if status.code() == tonic::Code::Unimplemented => {

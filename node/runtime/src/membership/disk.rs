@@ -63,7 +63,8 @@ pub async fn watch(membership: Arc<ClusterContext>, refusing: Arc<AtomicBool>) {
     let mut was_short = false;
     loop {
         tick.tick().await;
-        let (free, least) = (check(&membership).await.unwrap_or(disk.free()), disk.least);
+        let free = check(&membership).await.unwrap_or(disk.free());
+        let least = disk.least;
         disk.free.store(free, Ordering::Relaxed);
         let is_short = disk.is_short();
         if std::mem::replace(&mut was_short, is_short) != is_short {
@@ -84,7 +85,8 @@ pub async fn watch(membership: Arc<ClusterContext>, refusing: Arc<AtomicBool>) {
 
 /// Returns the free space. It also syncs a file, so that a node with nothing to write notices a stall before a request does.
 async fn check(membership: &ClusterContext) -> Option<u64> {
-    let (dir, watch) = (membership.disk.dir.clone(), membership.host.disk().clone());
+    let dir = membership.disk.dir.clone();
+    let watch = membership.host.disk().clone();
     // A single node has nobody to hand over to, and may be a laptop whose disk should rest.
     let has_peers = membership.topology.cluster().present().count() > 1;
     let checked = tokio::task::spawn_blocking(move || {
@@ -101,7 +103,8 @@ async fn check(membership: &ClusterContext) -> Option<u64> {
 /// Blocks until a single write has been running for `seconds`. It needs its own thread, because a stalled disk can block all
 /// of the runtime's.
 pub fn wait_for_stall(watch: &DiskWatch, seconds: u64) {
-    let (mut oldest, mut lasted) = (None, 0);
+    let mut oldest = None;
+    let mut lasted = 0;
     while lasted < seconds {
         std::thread::sleep(Duration::from_secs(1));
         let before = std::mem::replace(&mut oldest, watch.oldest_write());

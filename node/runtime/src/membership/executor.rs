@@ -194,7 +194,8 @@ impl Carrying<'_> {
     }
 
     async fn record(&self, progress: Option<Progress>) -> Result<(), String> {
-        let (id, note) = (self.id.to_owned(), self.note.lock().clone());
+        let id = self.id.to_owned();
+        let note = self.note.lock().clone();
         let catalog = &self.membership.catalog;
         let recorded = catalog.change_cluster("", RECORD_WITHIN, |_| {
             Ok(Some(Change::ChangeProgress(stored::ChangeProgress {
@@ -235,7 +236,8 @@ impl Carrying<'_> {
 
     /// Takes one step, and returns whether the move is complete. An error includes the node that was awaited.
     async fn step(&self, moving: &mut Moving) -> Result<bool, (Waits, Option<NodeId>)> {
-        let (membership, shard) = (self.membership, moving.shard);
+        let membership = self.membership;
+        let shard = moving.shard;
         let now = |why: String| (Waits::from(why), None);
         let truth = truth(membership, shard).await.map_err(now)?;
         let around = Around::of(membership, shard, &truth);

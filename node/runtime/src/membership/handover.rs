@@ -125,7 +125,8 @@ pub async fn transfer(
 
 /// Keeps a hold briefly while this node still owns the shard. A transfer that has timed out may yet succeed or be retried.
 pub(super) fn linger(membership: &ClusterContext, hold: Arc<SendingHold>) {
-    let (stopping, until) = (membership.stopping.clone(), Instant::now() + LINGER);
+    let stopping = membership.stopping.clone();
+    let until = Instant::now() + LINGER;
     tokio::spawn(async move {
         let shard = hold.shard();
         let is_owner = || matches!(&*shard.group.role().borrow(), Role::Owner { .. });

@@ -36,7 +36,8 @@ pub async fn join(
     seeds: &[(String, Channel)],
     request: &wire::JoinRequest,
 ) -> Result<Result<wire::JoinResponse, NotJoined>, NodeError> {
-    let (mut answers, mut awaits_cluster) = (Vec::new(), false);
+    let mut answers = Vec::new();
+    let mut awaits_cluster = false;
     for (address, channel) in seeds {
         let mut client = NodesClient::new(channel.clone());
         let why = match tokio::time::timeout(TRY_WITHIN, client.join(request.clone())).await {

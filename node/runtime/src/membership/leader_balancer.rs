@@ -40,7 +40,9 @@ pub async fn run(membership: Arc<ClusterContext>) {
         }
         left_alone.retain(|_, until| *until > Instant::now());
         if let Some((replica, heir)) = misplaced(&membership, &left_alone) {
-            let (shard, group, hold) = (replica.number, &replica.group, replica.hold_sending());
+            let shard = replica.number;
+            let group = &replica.group;
+            let hold = replica.hold_sending();
             let is_settled = tokio::select! {
                 is_settled = hold.settled(Instant::now() + SETTLE_WITHIN) => is_settled,
                 () = wait_while(|| membership.wants_to_own()) => continue,
@@ -152,7 +154,9 @@ pub async fn leave(membership: &Arc<ClusterContext>, within: Duration) -> usize 
         if heirs(membership, &shard.group).is_empty() {
             continue;
         }
-        let (membership, group, turns) = (membership.clone(), shard.group.clone(), turns.clone());
+        let membership = membership.clone();
+        let group = shard.group.clone();
+        let turns = turns.clone();
         let hold = shard.hold_sending();
         leaving.spawn(async move {
             // A stopping node has already waited.

@@ -84,7 +84,8 @@ fn known_level(membership: &ClusterContext) -> u32 {
 
 /// Brings the folder's level, and then the level in effect, up to date. Returns whether that succeeded.
 pub async fn refresh(membership: &ClusterContext) -> bool {
-    let (level, folder) = (known_level(membership), membership.folder_level.clone());
+    let level = known_level(membership);
+    let folder = membership.folder_level.clone();
     if level > folder.reached() {
         let recorded = tokio::task::spawn_blocking(move || folder.record_reached(level)).await;
         if let Err(error) = recorded.unwrap_or_else(|error| Err(error.into())) {

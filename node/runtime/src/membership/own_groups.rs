@@ -234,7 +234,8 @@ pub async fn take_step(
     let Some(step) = request.step else {
         return refused("this version does not support the requested step".to_owned());
     };
-    let (group, until) = (&shard.group, wait(request.within_ms));
+    let group = &shard.group;
+    let until = wait(request.within_ms);
     let changed = match step {
         Step::AddLearner(node) => group.add_learner(node, until).await,
         Step::AwaitCaughtUp(node) => group.caught_up(node, until).await,

@@ -102,7 +102,8 @@ impl PeerApi {
             crate::listeners::rules::enforce(&request.obstacles)
                 .map_err(Status::failed_precondition)?;
         }
-        let (token, peer) = (request.token.clone(), request.peer.clone());
+        let token = request.token.clone();
+        let peer = request.peer.clone();
         let folder_level = membership.folder_level.clone();
         let changed = membership.catalog.change_cluster("", JOIN_WITHIN, move |cluster| {
             let required = cluster.level.max(folder_level.required());
@@ -312,7 +313,8 @@ impl PeerApi {
         &self,
         request: Request<wire::MarkFolderRequest>,
     ) -> Answered<wire::MarkFolderResponse> {
-        let (membership, request) = (&self.membership, request.into_inner());
+        let membership = &self.membership;
+        let request = request.into_inner();
         if request.cluster != membership.cluster || request.node != membership.me {
             return Err(Status::invalid_argument("another node is at its address"));
         }
@@ -339,7 +341,8 @@ impl PeerApi {
         &self,
         request: Request<wire::ReserveEntriesRequest>,
     ) -> Answered<wire::ReserveEntriesResponse> {
-        let (catalog, now) = (&self.membership.catalog, Instant::now());
+        let catalog = &self.membership.catalog;
+        let now = Instant::now();
         let mut waiting = Vec::new();
         for wanted in request.into_inner().wanted {
             let reservation = stored::EntryReservation::decode(wanted.reservation)

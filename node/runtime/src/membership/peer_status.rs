@@ -52,10 +52,12 @@ pub async fn hear(
             introductions.listed_at(node, address);
             asking.entry(node).or_insert_with(|| {
                 let stop = stop.child_token();
-                let (topology, introductions, id) =
-                    (topology.clone(), introductions.clone(), cluster_id.clone());
-                let (ended, unwanted, transport) =
-                    (stop.clone(), unwanted.clone(), transport.clone());
+                let topology = topology.clone();
+                let introductions = introductions.clone();
+                let id = cluster_id.clone();
+                let ended = stop.clone();
+                let unwanted = unwanted.clone();
+                let transport = transport.clone();
                 polls.spawn(async move {
                     tokio::select! {
                         () = ask(node, topology, introductions, transport, id, unwanted) => {}

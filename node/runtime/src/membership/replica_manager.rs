@@ -130,7 +130,8 @@ impl ReplicaManager {
             // A stored replica may still be a member despite the layout, so keep it until its group confirms otherwise.
             let there = stored.contains(&GroupId::of_shard(ShardId(number)));
             if (named || there) && !self.leaving.lock().contains(&number) {
-                let (replicas, layout) = (self.clone(), layout.clone());
+                let replicas = self.clone();
+                let layout = layout.clone();
                 opening.spawn(async move {
                     match replicas.open(number, &layout).await {
                         Err(error) if !named => {
@@ -388,8 +389,10 @@ impl ReplicaManager {
         let stop = self.stop.child_token();
         self.running.lock().insert(shard.number, stop.clone());
         self.shards.put(shard.clone());
-        let (mut role, topology) = (shard.group.role(), self.topology.clone());
-        let (ended, closed) = (stop.clone(), self.closed.clone());
+        let mut role = shard.group.role();
+        let topology = self.topology.clone();
+        let ended = stop.clone();
+        let closed = self.closed.clone();
         let number = shard.number;
         tokio::spawn(async move {
             loop {

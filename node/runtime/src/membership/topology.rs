@@ -249,7 +249,8 @@ impl Topology {
 /// Whether a status has changed in a way that callers wait for. Clocks and log positions always change, so they are ignored.
 fn differs(old: &wire::StatusResponse, new: &wire::StatusResponse) -> bool {
     let same = |(old, new): (&wire::GroupStatus, &wire::GroupStatus)| {
-        let (applied, last) = (new.applied, new.last);
+        let applied = new.applied;
+        let last = new.last;
         let then = wire::GroupStatus { applied, last, ..old.clone() };
         then == *new
     };

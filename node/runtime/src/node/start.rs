@@ -127,9 +127,12 @@ async fn run_phases(
     let seeds = bootstrap::seeds(config)?;
     let me = NodeInfo::of(config, &ports)?;
     let Ports { grpc, http, public, peer } = ports;
-    let (http_address, pages) = (http.address(), LatePages::default());
-    let (public_address, public_pages) = (public.as_ref().map(Port::address), LatePages::default());
-    let (unlisten, mut listeners) = (CancellationToken::new(), JoinSet::new());
+    let http_address = http.address();
+    let pages = LatePages::default();
+    let public_address = public.as_ref().map(Port::address);
+    let public_pages = LatePages::default();
+    let unlisten = CancellationToken::new();
+    let mut listeners = JoinSet::new();
     listeners.spawn(serve_http(http, pages.routes(), unlisten.clone()));
     if let Some(public) = public {
         listeners.spawn(serve_http(public, public_pages.routes(), unlisten.clone()));
@@ -230,7 +233,9 @@ impl<'a> Startup<'a> {
         joined: Option<&JoinResponse>,
         env: Option<MakeEnv>,
     ) -> Result<Storage, NodeError> {
-        let (config, folder, me) = (self.config, &self.folder, &self.me);
+        let config = self.config;
+        let folder = &self.folder;
+        let me = &self.me;
         let ran_without_peers_file = folder.ran_without_peers_file();
         let host_config = HostConfig {
             checkpoint_every: Duration::from_secs(config.checkpoint.every_seconds),
@@ -291,7 +296,9 @@ impl<'a> Startup<'a> {
         storage: &Storage,
         joined: Option<&JoinResponse>,
     ) -> Result<(Arc<Search>, Arc<Catalog>), NodeError> {
-        let (config, folder, me) = (self.config, &self.folder, &self.me);
+        let config = self.config;
+        let folder = &self.folder;
+        let me = &self.me;
         let Storage { history, host, introductions, .. } = storage;
         let search = Arc::new(Search {
             introductions: introductions.clone(),
@@ -329,7 +336,9 @@ impl<'a> Startup<'a> {
         catalog: Arc<Catalog>,
         authority: Arc<dyn Authority>,
     ) -> Result<(Replicas, Intake), NodeError> {
-        let (config, folder, me) = (self.config, &self.folder, &self.me);
+        let config = self.config;
+        let folder = &self.folder;
+        let me = &self.me;
         let Storage { history, host, transport, .. } = storage;
         let retention = config.retention.ended().map_err(NodeError::Usage)?;
         let shards = Arc::new(Shards::new(
@@ -471,7 +480,8 @@ impl<'a> Startup<'a> {
         registry: &mut Registry<'_>,
         seeds: Seeds,
     ) -> Result<watch::Receiver<Option<String>>, NodeError> {
-        let (folder, me) = (&self.folder, &self.me);
+        let folder = &self.folder;
+        let me = &self.me;
         let Replicas { replicas, membership } = replicas;
         let topology = &membership.topology;
         let layout = topology.cluster().layout().map_err(NodeError::Other)?;

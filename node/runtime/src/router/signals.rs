@@ -166,7 +166,9 @@ impl SignalRouter {
             workspace: job.workspace.clone(),
             key: if sent == job.route.first { sent } else { job.route.first.clone() },
         };
-        let (router, signal, until) = (self.clone(), job.signal.clone(), job.until);
+        let router = self.clone();
+        let signal = job.signal.clone();
+        let until = job.until;
         let responder = Responder::callback(move |reply| {
             let (next, reply) = if route::is_final(&job.signal, &reply) {
                 (router.finish(lane, job, reply), None)

@@ -37,7 +37,8 @@ enum Content {
 
 impl Content {
     fn of(receipted: Receipted<'_>) -> Content {
-        let (sent, receipt) = (receipted.sent, receipted.receipt);
+        let sent = receipted.sent;
+        let receipt = receipted.receipt;
         if let (Some(record), Some(position)) = (receipted.record, receipt.position)
             && record.len() <= limits::FEED_DATA_BYTES
         {
@@ -132,7 +133,8 @@ impl Feed {
             let items = unread.filter(|item| *item.workspace == request.workspace);
             (items.cloned().collect::<Vec<_>>(), first, ring.next)
         };
-        let (kind, customer) = (request.r#type.to_lowercase(), request.customer.to_lowercase());
+        let kind = request.r#type.to_lowercase();
+        let customer = request.customer.to_lowercase();
         let is_wanted = |signal: &v1::Signal| {
             let mut values = signal.identifiers.iter().map(|i| i.value.to_lowercase());
             signal.r#type.to_lowercase().contains(&kind)

@@ -100,7 +100,8 @@ impl Store {
 
         let workspace = self.workspaces.entry(space.to_owned()).or_default();
         let entry = workspace.types.entry(seen.r#type.clone()).or_default();
-        let (bytes, names) = (entry.bytes(), entry.names());
+        let bytes = entry.bytes();
+        let names = entry.names();
         if entry.merge(seen, new.overflowed_at) {
             self.revision += 1;
             entry.revision = self.revision;
@@ -156,7 +157,8 @@ impl Store {
         if self.oldest >= before {
             return;
         }
-        let (mut oldest, mut removed) = (i64::MAX, false);
+        let mut oldest = i64::MAX;
+        let mut removed = false;
         let mut keep = |at: i64| {
             removed |= at < before;
             if at >= before {

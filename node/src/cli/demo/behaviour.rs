@@ -248,7 +248,8 @@ impl Customer {
     }
 
     fn enquire(&mut self) {
-        let (details, viewing_rate) = (self.enquiry(), self.channel.1);
+        let details = self.enquiry();
+        let viewing_rate = self.channel.1;
         if self.chance(0.4) {
             self.send("web.brochure.downloaded", details.clone());
             if !self.chance(0.6) {

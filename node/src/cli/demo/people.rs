@@ -27,7 +27,8 @@ impl Person {
         let last: Vec<&str> = LAST_NAMES.split(' ').collect();
         // The lengths of the three lists are coprime, so every combination occurs once before any repeats.
         let round = number / (first.len() * last.len() * DOMAINS.len());
-        let (first, last) = (first[number * 17 % first.len()], last[number * 29 % last.len()]);
+        let first = first[number * 17 % first.len()];
+        let last = last[number * 29 % last.len()];
         let suffix = match round {
             0 => String::new(),
             round => (round + 1).to_string(),

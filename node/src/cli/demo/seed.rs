@@ -39,7 +39,9 @@ pub(super) fn contents(journeys: &[wire::JourneyInfo]) -> Contents {
 pub(super) async fn welcome(client: &Client) -> Result<(), Error> {
     client.publish(WELCOME, "demo").await?;
     let start = calendar::now() - 2 * DAY;
-    let (signup, confirmed, order) = ("web.signup", "web.email.confirmed", "Shop.Order.updated");
+    let signup = "web.signup";
+    let confirmed = "web.email.confirmed";
+    let order = "Shop.Order.updated";
     let steps = [
         ("ada", 0, signup, r#"{"plan":"basic"}"#, History::More),
         ("ada", 1, confirmed, "{}", History::More),

@@ -17,7 +17,8 @@ const NEWCOMERS: f64 = 0.3;
 
 /// Continues `stories` forever. New customers are numbered from `next_number`.
 pub(super) async fn run(client: &Client, mut stories: Vec<Story>, mut next_number: usize) {
-    let (started, started_at) = (Instant::now(), calendar::now());
+    let started = Instant::now();
+    let started_at = calendar::now();
     let mut rng = StdRng::seed_from_u64(next_number as u64);
     loop {
         let mut story = if stories.is_empty() || rng.random_bool(NEWCOMERS) {

@@ -83,7 +83,8 @@ fn read_checkpoint(
     };
     let manifest = decode_manifest(&manifest).map_err(|e| e.to_string())?;
     for generation in &manifest.generations {
-        let (mut chunks, mut crc) = (0, 0);
+        let mut chunks = 0;
+        let mut crc = 0;
         store
             .read_chunks(group, generation.number, &mut |_, chunk| {
                 chunks += 1;

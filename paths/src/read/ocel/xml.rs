@@ -59,7 +59,8 @@ impl<R: BufRead> XmlParts<R> {
 
     pub fn next(&mut self) -> Result<Option<Part>, Error> {
         loop {
-            let (depth, line) = (self.markup.depth(), self.markup.line());
+            let depth = self.markup.depth();
+            let line = self.markup.line();
             let (tag, empty) = match self.markup.next()? {
                 Piece::Open(tag) => (tag, false),
                 Piece::Empty(tag) => (tag, true),

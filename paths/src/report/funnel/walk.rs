@@ -45,7 +45,8 @@ pub(crate) struct Walker {
 
 impl Walker {
     pub fn new(scope: Scope<'_>, asked: &Funnel, mode: FunnelMode) -> Result<Walker, ReportError> {
-        let (count, windows) = (asked.steps.len(), asked.step_windows_s.len());
+        let count = asked.steps.len();
+        let windows = asked.step_windows_s.len();
         let invalid = |why: String| Err(ReportError::Invalid(format!("funnel: {why}")));
         if windows > 0 && windows + 1 != count {
             return invalid(format!(
@@ -166,7 +167,8 @@ impl Walker {
 
     /// Takes the earliest match of each step. With a window, it tries every start and keeps the first of the deepest.
     fn earliest(&mut self, case: &Case<'_>) {
-        let (steps, places) = (&self.steps, &mut self.places);
+        let steps = &self.steps;
+        let places = &mut self.places;
         let matches = |step: usize, at: usize| steps[step].contains(case, at);
         let length = case.activities.len();
         // A later start matches each step no earlier than the previous start did, so no event is examined twice.
@@ -233,7 +235,8 @@ impl Walker {
         for step in (0..depth).rev() {
             let mut events = std::mem::take(&mut self.viable[step]);
             let can_continue = |at: &usize| {
-                let (start, last) = (case.times[*at], case.times[*at]);
+                let start = case.times[*at];
+                let last = case.times[*at];
                 let deadline = self.deadline(Attempt { start, last }, step + 1);
                 next(&self.viable[step + 1], *at).is_some_and(|to| case.times[to] <= deadline)
             };

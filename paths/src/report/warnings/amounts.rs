@@ -122,7 +122,9 @@ fn of_events(audit: Audit, name: &str, is_named: bool) -> Vec<Warning> {
 
 fn of_paths(scope: Scope<'_>, counter: &Counter, measure: &Measure, name: &str) -> Vec<Warning> {
     let goals = scope.goals();
-    let (mut texts, mut repeats, mut inherited) = (0_u64, 0_u64, 0_u64);
+    let mut texts = 0_u64;
+    let mut repeats = 0_u64;
+    let mut inherited = 0_u64;
     let mut previous = (0, None);
     scope.each(|case| {
         if counter.events(case).next().is_none() {
@@ -198,7 +200,8 @@ fn other_currencies(
     let fields = query.currency_fields().into_iter();
     let columns: Vec<usize> = fields.filter_map(|field| log.variable(&field.key())).collect();
     let texts: Vec<&str> = log.values().collect();
-    let (mut summed, mut others) = (Vec::new(), BTreeSet::<&str>::new());
+    let mut summed = Vec::new();
+    let mut others = BTreeSet::<&str>::new();
     scope.each(|case| {
         find(case, &mut summed);
         for event in summed.drain(..) {
@@ -223,7 +226,8 @@ fn other_currencies(
 fn has_word(name: &str, wanted: &str) -> bool {
     let mut spaced = String::new();
     for (at, letter) in name.char_indices() {
-        let (before, after) = (&name[..at], &name[at + letter.len_utf8()..]);
+        let before = &name[..at];
+        let after = &name[at + letter.len_utf8()..];
         if letter.is_uppercase()
             && (before.ends_with(char::is_lowercase) || after.starts_with(char::is_lowercase))
         {

@@ -32,7 +32,8 @@ pub(super) fn warnings(log: &Log, query: &Query) -> Vec<Warning> {
             }
         });
     }
-    let (carriers, expected) = (carriers(log, &readers), expected(log, query));
+    let carriers = carriers(log, &readers);
+    let expected = expected(log, query);
     let found = used.iter().enumerate().filter_map(|(at, (property, in_filter))| {
         let name = property.key();
         if has_newest[at] || carriers[at].contains(&true) {

@@ -31,7 +31,8 @@ impl Figures {
 }
 
 pub(super) async fn run(args: &Args, page: &mut Page) -> Result<()> {
-    let (temporary, relay) = (tempfile::tempdir()?, MailRelay::listen(0).await?);
+    let temporary = tempfile::tempdir()?;
+    let relay = MailRelay::listen(0).await?;
     let root = args.keep.as_deref().unwrap_or(temporary.path());
     // Ageing is mostly waiting, so the builds do it together.
     let builds = args.builds().into_iter().zip(["this", "other"]);
@@ -55,7 +56,8 @@ pub(super) async fn run(args: &Args, page: &mut Page) -> Result<()> {
 }
 
 async fn round(args: &Args, workspace: &Workspace) -> Result<Figures> {
-    let (mut figures, mut server) = (Figures::default(), workspace.copy()?);
+    let mut figures = Figures::default();
+    let mut server = workspace.copy()?;
     let what = format!("An aged workspace with {} customers: seconds to start", args.customers);
     figures.add(&what, server.again().await?.as_secs_f64());
     tokio::time::sleep(Duration::from_secs(args.idle)).await;
@@ -70,7 +72,8 @@ async fn round(args: &Args, workspace: &Workspace) -> Result<Figures> {
 }
 
 async fn sustain(args: &Args, server: &Server, figures: &mut Figures) -> Result<()> {
-    let (before, start) = (cpu(server.process())?, Instant::now());
+    let before = cpu(server.process())?;
+    let start = Instant::now();
     let traffic = company::traffic(args.customers);
     let traffic = traffic.take_while(|_| start.elapsed().as_secs() < args.sustain);
     let counts = send(server, traffic).await?;
@@ -89,8 +92,10 @@ async fn sustain(args: &Args, server: &Server, figures: &mut Figures) -> Result<
 /// Streams signals as fast as the server accepts them. Returns the number of receipts in each second.
 async fn send(server: &Server, signals: impl Iterator<Item = Result<Signal>>) -> Result<Vec<f64>> {
     let client = server.client()?.with_deadline(DEADLINE_MAX);
-    let (mut signals, mut pending) = (signals.fuse(), VecDeque::new());
-    let (start, mut counts) = (Instant::now(), Vec::new());
+    let mut signals = signals.fuse();
+    let mut pending = VecDeque::new();
+    let start = Instant::now();
+    let mut counts = Vec::new();
     loop {
         while pending.len() < IN_FLIGHT
             && let Some(signal) = signals.next()

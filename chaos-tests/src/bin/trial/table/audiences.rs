@@ -70,8 +70,10 @@ async fn send_all(
     signals: impl Iterator<Item = Result<Signal, sojourn_client::Error>>,
 ) -> Result<f64> {
     let client = server.client()?.with_deadline(DEADLINE_MAX);
-    let (before, mut count) = (cpu(server.process())?, 0.0);
-    let (mut signals, mut pending) = (signals.fuse(), VecDeque::new());
+    let before = cpu(server.process())?;
+    let mut count = 0.0;
+    let mut signals = signals.fuse();
+    let mut pending = VecDeque::new();
     loop {
         while pending.len() < IN_FLIGHT
             && let Some(signal) = signals.next()
@@ -134,9 +136,11 @@ async fn beside_signals(
         rounds_before: 0,
         keep: false,
     };
-    let (load, calm) = (Load::start(server.client()?, plan), Instant::now());
+    let load = Load::start(server.client()?, plan);
+    let calm = Instant::now();
     sleep(CALM).await;
-    let (start, mut lateness) = (Instant::now(), Duration::ZERO);
+    let start = Instant::now();
+    let mut lateness = Duration::ZERO;
     tokio::select! {
         done = work() => done?,
         failed = watch_timers(server.client()?, &mut lateness) => failed?,
@@ -162,7 +166,8 @@ async fn beside_signals(
 async fn sweep(server: &Server, customers: u64, page: &mut Page) -> Result<()> {
     let client = server.client()?.with_deadline(DEADLINE_MAX);
     for n in 0..45 {
-        let (plan, recent) = (format!("plan_{n}"), format!("recent_{n}"));
+        let plan = format!("plan_{n}");
+        let recent = format!("recent_{n}");
         put(&client, &plan, &format!("customer.plan == \"{plan}\"")).await?;
         put(&client, &recent, &format!("happened(shop.{recent}, 30d)")).await?;
     }
@@ -202,7 +207,8 @@ async fn signals(args: &Args, servers: &[Server], page: &mut Page) -> Result<()>
 async fn preview(server: &Server, page: &mut Page) -> Result<()> {
     let client = server.client()?.with_deadline(DEADLINE_MAX);
     let text = "audience: draft\nwhen: customer.plan == 'pro' && customer.group < 5\n";
-    let (start, mut token) = (Instant::now(), String::new());
+    let start = Instant::now();
+    let mut token = String::new();
     loop {
         let found = client.preview_audience(text, 0, token).await?;
         ensure!(found.problems.is_empty(), "{:?}", found.problems);
@@ -219,7 +225,8 @@ async fn preview(server: &Server, page: &mut Page) -> Result<()> {
 async fn due_together(server: &Server, members: u64, page: &mut Page) -> Result<()> {
     let client = server.client()?.with_deadline(DEADLINE_MAX);
     let lead = 3 * CALM + Duration::from_micros(members * 750);
-    let (due, at) = (Instant::now() + lead, Timestamp::now() + lead);
+    let due = Instant::now() + lead;
+    let at = Timestamp::now() + lead;
     let when = format!("customer.group == 0 && now > timestamp(\"{at:.3}\")");
     put(&client, "later", &when).await?;
     let calm = tokio::time::Instant::from_std(due) - CALM;
@@ -240,7 +247,8 @@ async fn notice(args: &Args, page: &mut Page) -> Result<()> {
     until_members(&client, "pro", 0).await?;
     let journey = JOURNEY.replacen("{ on: l.tick }", "{ joins: pro, per_day: 100 }", 1);
     client.publish(&journey, "trial").await?;
-    let (cli, mut slowest) = (server.commands(), Duration::ZERO);
+    let cli = server.commands();
+    let mut slowest = Duration::ZERO;
     for n in 1..=5 {
         let due = Instant::now() + Duration::from_secs(1);
         let joins = tick(n).attributes(&json!({ "plan": "pro" }))?;

@@ -74,7 +74,8 @@ async fn mailing(setup: Setup, nodes: usize, rows: u32) -> Result<[f64; 2]> {
     }
     subject.publish(JOURNEY).await?;
     let people = People::write(0..rows, "today")?;
-    let (cpu, begun) = (subject.cpu()?, Instant::now());
+    let cpu = subject.cpu()?;
+    let begun = Instant::now();
     people.import(&subject, "mailing.started", &[]).await?;
     until("the relay has every email", WITHIN, async || {
         Ok((relay.count() >= rows as usize).then_some(()))

@@ -22,7 +22,8 @@ pub(super) async fn run(args: &Args, page: &mut Page) -> Result<()> {
 /// Sends one customer signals that each cause a transition. Returns the CPU seconds per 10,000.
 async fn of_one(server: &Server, numbers: std::ops::Range<u32>) -> Result<f64> {
     let client = server.client()?;
-    let (before, count) = (cpu(server.process())?, numbers.len());
+    let before = cpu(server.process())?;
+    let count = numbers.len();
     let mut pending = Vec::with_capacity(count);
     for number in numbers {
         let kind = if number == 0 { "bench.start" } else { "bench.tick" };

@@ -50,7 +50,9 @@ impl People {
         for n in numbers {
             let plan = ["free", "basic", "plus"][n as usize % 3];
             let country = ["DE", "FR", "GB", "SE", "US"][n as usize % 5];
-            let (name, city, product) = (n % 7_919, n % 307, n % 1_009);
+            let name = n % 7_919;
+            let city = n % 307;
+            let product = n % 1_009;
             writeln!(
                 out,
                 "customer{n}@example.org,u{n},Customer {name},City {city},{plan},{country},Product {product},{when}"
@@ -82,8 +84,10 @@ async fn enter(
 ) -> Result<Imported> {
     subject.publish(&journey(name, entry)).await?;
     let rows = numbers.len() as u64;
-    let (people, kind) = (People::write(numbers, "today")?, format!("{name}.opened"));
-    let (before, begun) = (subject.cpu()?, Instant::now());
+    let people = People::write(numbers, "today")?;
+    let kind = format!("{name}.opened");
+    let before = subject.cpu()?;
+    let begun = Instant::now();
     people.import(subject, &kind, flags).await?;
     let rate = rows as f64 / begun.elapsed().as_secs_f64();
     subject.settle().await?;

@@ -14,7 +14,8 @@ use tokio::process::Command;
 pub(super) async fn writes_per_second(rounds: u32) -> Result<Option<f64>> {
     let folder = tempfile::tempdir()?;
     let address = TcpListener::bind(Addresses::free().grpc).await?.local_addr()?;
-    let (host, port) = (address.ip().to_string(), address.port().to_string());
+    let host = address.ip().to_string();
+    let port = address.port().to_string();
     let started = Command::new("redis-server")
         .args(["--bind", &host, "--port", &port, "--save", ""])
         .args(["--appendonly", "yes", "--appendfsync", "always"])

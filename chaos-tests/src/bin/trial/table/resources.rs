@@ -82,7 +82,8 @@ pub(super) async fn idle(args: &Args, page: &mut Page) -> Result<()> {
 }
 
 pub(super) async fn failover(args: &Args, page: &mut Page) -> Result<()> {
-    let (mut middle, mut worst) = (Vec::new(), Vec::new());
+    let mut middle = Vec::new();
+    let mut worst = Vec::new();
     for setup in args.builds() {
         let killed = gaps::open_loop(args.kills, setup).await?;
         ensure!(killed.failed == 0, "{} signals got no response", killed.failed);

@@ -11,13 +11,15 @@ pub(super) async fn latency(args: &Args, nodes: usize, page: &mut Page) -> Resul
     let subjects = Subject::all(args, nodes).await?;
     for rate in &args.rates {
         let flags = format!("--open {rate} --no-echo");
-        let (mut p50, mut p99) = (Vec::new(), Vec::new());
+        let mut p50 = Vec::new();
+        let mut p99 = Vec::new();
         for subject in &subjects {
             let round = subject.round(args.sustain, &flags).await?;
             p50.push(round.p50_ms);
             p99.push(round.p99_ms);
         }
-        let (size, seconds) = (size(nodes), args.sustain);
+        let size = size(nodes);
+        let seconds = args.sustain;
         let what = format!("{size}, {rate} unary signals/s for {seconds} s: p50 in ms");
         page.row(&what, &p50, Target::None)?;
         page.row("The same, p99 in ms", &p99, Target::None)?;
@@ -58,7 +60,8 @@ pub(super) async fn timers(args: &Args, nodes: usize, page: &mut Page) -> Result
             people.import(&subject, "t.now", &[]).await
         };
         let fired = timers::together(&subject.cluster.client()?, &burst, create).await?;
-        let (seconds, (p50, p99)) = (fired.took.as_secs_f64(), fired.latency);
+        let seconds = fired.took.as_secs_f64();
+        let (p50, p99) = fired.latency;
         Ok([
             seconds,
             f64::from(rows) / seconds,

@@ -121,7 +121,8 @@ impl Simulation {
             }
             let found = records(&shard).map_err(|error| left.push(error.to_string()));
             for (_, record) in found.unwrap_or_default() {
-                let (key, due) = (&record.customer.key, record.customer.audiences.due());
+                let key = &record.customer.key;
+                let due = record.customer.audiences.due();
                 if let Some(due) = due.filter(|due| due < self.present().start()) {
                     left.push(format!("the audiences of {key} have been due since {due}"));
                 }

@@ -116,7 +116,8 @@ impl Exchange {
         let (replies, mut arrived) = mpsc::unbounded_channel::<Option<T>>();
         let calm = self.calm.clone();
         let handle: Handler = Arc::new(move |shard| {
-            let (handled, replies) = (handle(shard), replies.clone());
+            let handled = handle(shard);
+            let replies = replies.clone();
             let is_lost = may_repeat && is_unlucky(&calm, 15);
             // The caller may be gone.
             Box::pin(handled.map(move |result| drop(replies.send(result.filter(|_| !is_lost)))))
@@ -192,7 +193,8 @@ impl Records for Exchange {
     fn ask(&self, record: CustomerKey, input: Arc<Input>, until: Instant) -> BoxFuture<'_, Reply> {
         let group = self.group_of(&record);
         let handle = move |shard: Arc<Shard>| {
-            let (record, input) = (record.clone(), input.clone());
+            let record = record.clone();
+            let input = input.clone();
             async move {
                 let (tx, reply) = oneshot::channel();
                 let customers = &shard.customers;

@@ -18,8 +18,8 @@ const MARKER: &str = "confidential";
 /// Runs a command, or a JSON request written as `POST service/method BODY`, and returns its output or error.
 async fn perform(server: &Server, token: &str, line: &str) -> Result<Result<String, String>> {
     if let Some((path, body)) = line.strip_prefix("POST ").and_then(|rest| rest.split_once(' ')) {
-        let (request, headers) =
-            (format!("POST /api/v1/{path}"), [("content-type", "application/json")]);
+        let request = format!("POST /api/v1/{path}");
+        let headers = [("content-type", "application/json")];
         let (status, text) = guarded::http(server, &request, token, &headers, body).await?;
         let body = text.split_once("\r\n\r\n").map_or("", |(_, body)| body).to_owned();
         return Ok(if status == 200 { Ok(body) } else { Err(body) });
@@ -48,7 +48,8 @@ async fn every_change_leaves_an_audit_row_without_secrets_or_identifiers() -> Re
         ("{token}".to_owned(), guarded.root.clone()),
         ("{secret_root}".to_owned(), guarded.root.clone()),
     ]);
-    let (mut expected, mut silent) = (BTreeMap::new(), BTreeSet::new());
+    let mut expected = BTreeMap::new();
+    let mut silent = BTreeSet::new();
     for line in script.lines().filter(|line| !line.starts_with('#')) {
         let Some((operation, line)) = line.split_once(": ") else {
             continue;

@@ -18,7 +18,8 @@ const CUSTOMERS: usize = 24;
 #[ignore = "slow"]
 async fn merged_customers_stay_in_order_through_an_outage_and_a_failover() -> Result<()> {
     let mut cluster = Cluster::start(3, Setup::default().many_checkpoints()).await?;
-    let (client, cli) = (cluster.client()?, cluster.commands());
+    let client = cluster.client()?;
+    let cli = cluster.commands();
     let sink = Receiver::start(&cli, "").await?;
     run(&cli, 0, "identity put email id").await?;
     publish(&client, ORDER).await?;
@@ -70,7 +71,8 @@ async fn merged_customers_stay_in_order_through_an_outage_and_a_failover() -> Re
 #[ignore = "slow"]
 async fn a_backlog_survives_a_crash_and_a_restore() -> Result<()> {
     let mut server = Server::start(Setup::default().many_checkpoints()).await?;
-    let (client, cli) = (server.client()?, server.commands());
+    let client = server.client()?;
+    let cli = server.commands();
     let sink = Receiver::start(&cli, "").await?;
     publish(&client, ORDER).await?;
     run(&cli, 0, "stream put all --endpoint sink").await?;
@@ -111,7 +113,8 @@ async fn history_that_expired_undelivered_is_reported() -> Result<()> {
         .env("SOJOURN_LIMITS__DEDUP_SECONDS", "1")
         .env("SOJOURN_RETENTION__ENDED", "3s");
     let server = Server::start(setup).await?;
-    let (client, cli) = (server.client()?, server.commands());
+    let client = server.client()?;
+    let cli = server.commands();
     let sink = Receiver::start(&cli, "").await?;
     publish(&client, ORDER).await?;
     run(&cli, 0, "stream put all --endpoint sink").await?;

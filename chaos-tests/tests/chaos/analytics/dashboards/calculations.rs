@@ -78,7 +78,8 @@ async fn sell(client: &Client) -> Result<Vec<Sale>> {
             let kind = if sale.is_refund { "refunded" } else { "paid" };
             let time = day.at(hour, minute, 0, 0).in_tz(ZONE)?.timestamp();
             let data = json!({ "plan": plan, "amount": f64::from(sale.cents) / 100.0 });
-            let (kind, id) = (format!("till.{kind}"), format!("till-{n}"));
+            let kind = format!("till.{kind}");
+            let id = format!("till-{n}");
             let event = signal(&kind, &customer(&sale.who), &id);
             send(client, event.time(time).data(&data)?).await?;
             sales.push(sale);
@@ -92,7 +93,8 @@ fn net<'a>(sales: impl Iterator<Item = &'a Sale>) -> [Option<f64>; 4] {
     let (refunds, payments): (Vec<&Sale>, Vec<&Sale>) = sales.partition(|sale| sale.is_refund);
     let sum = |sales: &[&Sale]| f64::from(sales.iter().map(|s| s.cents).sum::<i32>()) / 100.0;
     let buyers = BTreeSet::from_iter(payments.iter().map(|sale| &sale.who)).len() as f64;
-    let (paid, refunded) = (sum(&payments), sum(&refunds));
+    let paid = sum(&payments);
+    let refunded = sum(&refunds);
     let net = (buyers > 0.0).then(|| (paid - refunded) / buyers);
     [net, Some(paid), Some(refunded), Some(buyers)]
 }
@@ -110,7 +112,8 @@ fn check(
         cells.map(|cell| rounded(cell.value)).collect()
     };
     let of = |days: &Days| net(sales.iter().filter(|s| days.contains(&s.day) && selects(s)));
-    let (now, then) = (of(current), earlier.map(of));
+    let now = of(current);
+    let then = earlier.map(of);
     assert_eq!(found(cell), now.map(rounded), "{current:?}");
     let expected = then.map(|then| then.map(rounded).to_vec());
     assert_eq!(cell.previous.as_deref().map(found), expected, "{earlier:?}");
@@ -130,7 +133,8 @@ fn check_days(
     let days: Vec<Date> = days.take_while(|day| current.contains(day)).collect();
     assert_eq!(card.rows.len(), days.len() + 1, "{current:?}: {}", card.error);
     for (row, day) in card.rows.iter().zip(days.iter().copied()) {
-        let (heading, before) = (row.heading.clone().unwrap_or_default(), counterpart(day));
+        let heading = row.heading.clone().unwrap_or_default();
+        let before = counterpart(day);
         assert_eq!(heading.label, day.to_string());
         let label = before.map(|day| day.to_string()).unwrap_or_default();
         assert_eq!(heading.previous_label, label);
@@ -170,7 +174,9 @@ pub(super) async fn match_the_raw_events(shop: &Shop) -> Result<()> {
     let sales = &sell(client).await?;
     let cards = run(client, TILL.to_owned()).await?;
     let month = |month| date(2024, month, 1)..=date(2024, month, 1).last_of_month();
-    let (january, february, march) = (&month(1), &month(2), &month(3));
+    let january = &month(1);
+    let february = &month(2);
+    let march = &month(3);
     let months = (march, Some(february));
 
     let number = &cards[0].rows.first().context(cards[0].error.clone())?.cells[0];
@@ -210,7 +216,8 @@ pub(super) async fn match_the_raw_events(shop: &Shop) -> Result<()> {
     }
 
     // Each term of the formula links to its own records, in each period.
-    let (cell, refunded) = (&table.rows[0].cells[7], &table.terms[1]);
+    let cell = &table.rows[0].cells[7];
+    let refunded = &table.terms[1];
     let previous = cell.previous.as_deref().context("no previous value")?;
     assert_eq!((refunded.name.as_str(), &cell.records), ("refunded", &None));
     let customers = |days: &Days, plan: &str, is_refund: bool| {
@@ -232,7 +239,8 @@ pub(super) async fn match_the_raw_events(shop: &Shop) -> Result<()> {
         let row = rows.find(|row| row.heading.as_ref().is_some_and(|one| one.label == plan));
         row.map(|row| &row.cells[0]).context("a plan is missing")
     };
-    let (old, new) = (first_step("old")?, first_step("new")?);
+    let old = first_step("old")?;
+    let new = first_step("new")?;
     assert_eq!((old.value, old.change), (Some(0.0), Some(-1.0)));
     let difference = format!("+{}", customers(march, "new", false).len());
     assert_eq!((new.change, &new.change_text), (None, &difference));

@@ -83,7 +83,8 @@ async fn fill(client: &Client) -> Result<()> {
     ];
     for (who, kind, time, data) in events {
         let country = if who == "ada" { "NO" } else { "NL" };
-        let (kind, id) = (format!("store.{kind}"), format!("{who}{time}"));
+        let kind = format!("store.{kind}");
+        let id = format!("{who}{time}");
         let event = signal(&kind, &customer(who), &id).data(&data)?;
         let event = event.attributes(&json!({ "country": country }))?;
         send(client, event.time(format!("2021-{time}Z").parse()?)).await?;

@@ -195,7 +195,8 @@ fn a_list_of_opt_outs_is_not_mistaken_for_subscribers() {
         ("Reason,Newsletter", "moved,yes|too many,yes", "Newsletter", "opt-in", ""),
     ];
     for (headings, values, column, meaning, listed) in files {
-        let (file, answer) = (people(headings, values), format!("{column}={meaning}"));
+        let file = people(headings, values);
+        let answer = format!("{column}={meaning}");
         assert!(suppression(&file, &[]).is_err_and(|why| why.contains(&answer)), "{file}");
         assert_eq!(suppression(&file, &[answer]).as_deref(), Ok(listed));
         assert_eq!(suppression(&file, &[format!("{column}=ignore")]).as_deref(), Ok("ab"));

@@ -35,7 +35,8 @@ async fn a_slow_search_or_an_exceeded_limit_is_not_acknowledged() -> Result<()> 
     std::fs::write(&file, DOCUMENT)?;
     let flags = format!("crm --file {}", file.display());
     let url = put_hook(&server.commands(), &flags).await?;
-    let (client, patience) = (server.client()?, Duration::from_secs(30));
+    let client = server.client()?;
+    let patience = Duration::from_secs(30);
     for name in ["ann", "bo"] {
         let joined = Signal::new("crm.joined").source("test");
         let joined = joined.customer("email", format!("{name}@example.org"));
@@ -96,7 +97,8 @@ suppress: [{ channel: phone, reason: body.sms }]
 "#;
     let setup = Setup::default().env("SOJOURN_LIMITS__HOOK_SEARCH_MS", "0").with_faults();
     let server = Server::start(setup).await?;
-    let (client, patience) = (server.client()?, Duration::from_secs(30));
+    let client = server.client()?;
+    let patience = Duration::from_secs(30);
     let mut urls = Vec::new();
     for (name, document) in [("crm", DOCUMENT), ("sms", UNIDENTIFIED)] {
         let file = server.scratch().join("hook.yaml");

@@ -123,14 +123,16 @@ fn work(shop: &Shop, calls: &Arc<Mutex<Vec<String>>>) -> JoinHandle<()> {
 
 impl Outlets {
     pub async fn open() -> Result<Outlets> {
-        let (shop, calls) = (Shop::open(setup()).await?, Arc::default());
+        let shop = Shop::open(setup()).await?;
+        let calls = Arc::default();
         let outlets = Outlets {
             api: MockApi::start(|_| (200, json!({}))).await?,
             worker: work(&shop, &calls),
             shop,
             calls,
         };
-        let (url, client) = (&outlets.api.url, &outlets.shop.client);
+        let url = &outlets.api.url;
+        let client = &outlets.shop.client;
         let file = outlets.file("api.yaml", API)?;
         outlets.run("identity put id email").await?;
         outlets.run(&format!("endpoint put api --url {url} --file {file}")).await?;
@@ -179,7 +181,8 @@ impl Outlets {
 
     /// Sends a signal with only the person's ID, and returns whether they get a push message. Their displayed consent must agree.
     pub async fn push(&self, person: Person) -> Result<bool> {
-        let (client, name) = (&self.shop.client, person.name());
+        let client = &self.shop.client;
+        let name = person.name();
         let count = || self.api.bodies_with(&format!("<app {name}>")).len();
         let before = count();
         let signal = Signal::new("app.opened").source("app").customer("id", &name);
@@ -196,7 +199,8 @@ impl Outlets {
 
     /// Tries every channel, and returns those on which a message reached the person.
     pub async fn contact(&self, person: Person, tag: &str) -> Result<BTreeSet<&'static str>> {
-        let (client, tag) = (&self.shop.client, format!("{tag}-{}", person.name()));
+        let client = &self.shop.client;
+        let tag = format!("{tag}-{}", person.name());
         let signal = Signal::new("shop.campaign")
             .source("shop")
             .customer("email", person.email())

@@ -17,7 +17,8 @@ stages:
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_suppressed_number_is_recognised_however_it_is_written() -> Result<()> {
-    let (bench, api) = (Bench::start().await?, MockApi::start(|_| (200, json!({}))).await?);
+    let bench = Bench::start().await?;
+    let api = MockApi::start(|_| (200, json!({}))).await?;
     let client = &bench.client;
     bench.endpoint(&api.url, API, "").await?;
     publish(client, TEXT).await?;

@@ -13,7 +13,8 @@ use sojourn_client::{Command, EraseOptions, Identifier};
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn only_their_own_consent_ends_an_erased_customers_opt_out() -> Result<()> {
     let shop = Shop::open(Setup::default()).await?;
-    let (client, command) = (&shop.client, || Command::new("test", "a ticket"));
+    let client = &shop.client;
+    let command = || Command::new("test", "a ticket");
     let run = async |line: &str| shop.run(&Vec::from_iter(line.split(' '))).await;
     let id = |who: &str| Identifier::new("id", who);
     let erase = async |key: Identifier| {
@@ -54,7 +55,8 @@ async fn only_their_own_consent_ends_an_erased_customers_opt_out() -> Result<()>
     ensure!(!is_reached("di").await?);
 
     // A vendor's consent arrives before the customer has a record again.
-    let (vendors, email) = (Vendors::connect(&shop.server, "default").await?, "ed@example.org");
+    let vendors = Vendors::connect(&shop.server, "default").await?;
+    let email = "ed@example.org";
     run(&format!("customer unsubscribe email={email}")).await?;
     erase(Identifier::new("email", email)).await?;
     let consent = json!({ "state": "subscribed", "consent_updated_at": "$NOW" });

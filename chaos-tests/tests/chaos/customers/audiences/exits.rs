@@ -19,7 +19,8 @@ stages:
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_exits_that_an_edit_previews_happen_at_the_next_move() -> Result<()> {
     let mut server = Server::start(Setup::default()).await?;
-    let (client, ann) = (server.client()?, customer("ann"));
+    let client = server.client()?;
+    let ann = customer("ann");
     let synced = signal("crm.updated", &ann, "1").attributes(&json!({ "plan": "pro" }))?;
     send(&client, synced).await?;
     put(&server, "pro", PRO).await?;

@@ -52,7 +52,9 @@ async fn exported(cli: &Cli, table: &str) -> Result<String> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_active_customer_loses_old_history_quietly_and_keeps_running_timelines() -> Result<()> {
     let mut server = Server::start(Setup::default().with_faults()).await?;
-    let (client, cli, ann) = (server.client()?, server.commands(), customer("ann"));
+    let client = server.client()?;
+    let cli = server.commands();
+    let ann = customer("ann");
     put(&server, "regulars", "count(shop.order, 365d) >= 2").await?;
     publish(&client, &journey("member", "on: web.signup", "web.left")).await?;
     publish(&client, &journey("welcome", "on: web.signup", "shop.order")).await?;
@@ -103,7 +105,8 @@ async fn an_active_customer_loses_old_history_quietly_and_keeps_running_timeline
     }
 
     let has_expired = async |server: &Server| {
-        let (client, cli) = (server.client()?, server.commands());
+        let client = server.client()?;
+        let cli = server.commands();
         // The signup is part of the running execution's timeline, but reports no longer count it.
         ensure!(records(&client, &ann).await?.len() == 2);
         ensure!(records(&client, &customer("bo")).await?.is_empty());
@@ -129,7 +132,8 @@ async fn an_active_customer_loses_old_history_quietly_and_keeps_running_timeline
     has_expired(&server).await?;
 
     // A customer whose orders have expired must not be treated as never having ordered.
-    let (client, cli) = (server.client()?, server.commands());
+    let client = server.client()?;
+    let cli = server.commands();
     ensure!(put(&server, "buyers", "happened(shop.order, 90d)").await? == 2);
     ensure!(put(&server, "quiet", "count(shop.order, 30d) == 0").await? == 2);
     ensure!(put(&server, "small", "!happened(shop.order, signal.data.total > 100)").await? == 0);
@@ -166,7 +170,8 @@ async fn an_active_customer_loses_old_history_quietly_and_keeps_running_timeline
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_merged_record_keeps_the_start_of_a_held_execution_until_that_expires() -> Result<()> {
     let server = Server::start(Setup::default().with_faults()).await?;
-    let (client, cli) = (server.client()?, server.commands());
+    let client = server.client()?;
+    let cli = server.commands();
     cli.ends(0, &words("identity put id device")).await?;
     publish(&client, &journey("member", "on: web.signup", "web.left")).await?;
     for kind in ["web.signup", "shop.order"] {
@@ -247,7 +252,8 @@ async fn a_replica_that_was_down_deletes_the_same_history() -> Result<()> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_period_needs_the_upgrade_and_is_never_shorter_than_a_cap() -> Result<()> {
     let server = start_on_kept("0.3.0").await?;
-    let (cli, dry_run) = (server.commands(), words("customer history-retention set 30 --dry-run"));
+    let cli = server.commands();
+    let dry_run = words("customer history-retention set 30 --dry-run");
     says(&cli.ends(1, &dry_run).await?, "cluster upgrade --finish")?;
     cli.ends(0, &words("cluster upgrade --finish")).await?;
     let policy = server.scratch().join("contact.yaml").display().to_string();

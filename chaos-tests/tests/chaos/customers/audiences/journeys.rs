@@ -43,7 +43,8 @@ async fn has_greeted(cli: &Cli, expected: u64) -> Result<()> {
 async fn a_period_runs_out_for_an_evicted_customer_once_across_a_kill() -> Result<()> {
     let setup = Setup::default().many_checkpoints().with_faults();
     let mut server = Server::start(setup.env("SOJOURN_LIMITS__DEDUP_SECONDS", "1")).await?;
-    let (client, cli) = (server.client()?, server.commands());
+    let client = server.client()?;
+    let cli = server.commands();
     ensure!(put(&server, "dormant", "!happened(app.login, 10m)").await? == 0);
     publish(&client, &greeting("dormant", 10)).await?;
     send(&client, event("app.login", "ann")).await?;
@@ -71,7 +72,8 @@ async fn a_period_runs_out_for_an_evicted_customer_once_across_a_kill() -> Resul
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_edit_and_a_history_import_start_nobody() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
-    let (client, cli) = (server.client()?, server.commands());
+    let client = server.client()?;
+    let cli = server.commands();
     publish(&client, EVERYONE).await?;
     set_plan(&client, "ann", "pro").await?;
     set_plan(&client, "bob", "team").await?;
@@ -100,7 +102,8 @@ async fn an_edit_and_a_history_import_start_nobody() -> Result<()> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn entries_beyond_per_day_are_refused_explained_and_raise_an_alert() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
-    let (client, cli) = (server.client()?, server.commands());
+    let client = server.client()?;
+    let cli = server.commands();
     put(&server, "pro", PRO).await?;
     publish(&client, &greeting("pro", 2)).await?;
     cli.ends(0, &words("alert delay --fire 0s")).await?;
@@ -124,7 +127,8 @@ async fn entries_beyond_per_day_are_refused_explained_and_raise_an_alert() -> Re
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_audience_cannot_be_deleted_while_a_journey_needs_it() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
-    let (client, cli) = (server.client()?, server.commands());
+    let client = server.client()?;
+    let cli = server.commands();
     put(&server, "pro", PRO).await?;
     publish(&client, &greeting("pro", 10)).await?;
     set_plan(&client, "ann", "pro").await?;
@@ -149,7 +153,8 @@ async fn an_audience_cannot_be_deleted_while_a_journey_needs_it() -> Result<()> 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_restore_keeps_members_and_drops_the_notices_that_are_overdue() -> Result<()> {
     let mut server = Server::start(Setup::default()).await?;
-    let (client, cli) = (server.client()?, server.commands());
+    let client = server.client()?;
+    let cli = server.commands();
     let when = "customer.plan == \"pro\" || !happened(app.login, 10m)";
     put(&server, "due", when).await?;
     publish(&client, &greeting("due", 10)).await?;
@@ -164,7 +169,8 @@ async fn a_restore_keeps_members_and_drops_the_notices_that_are_overdue() -> Res
     let (new, _) = restored(&place, Setup::default().with_faults()).await?;
     has_hashes_of(&new, &backup).await?;
     new.faults()?.skip(Duration::from_mins(11))?;
-    let (client, cli) = (new.client()?, new.commands());
+    let client = new.client()?;
+    let cli = new.commands();
     cli.ends(0, &words("cluster begin-restored")).await?;
     cli.ends(0, &words("alert delay --fire 0s")).await?;
     has_members(&cli, "due", &["id=ann", "id=bob"]).await?;
@@ -184,13 +190,15 @@ async fn a_restore_keeps_members_and_drops_the_notices_that_are_overdue() -> Res
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_merge_is_not_announced_before_the_signal_that_caused_it() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
-    let (client, cli) = (server.client()?, server.commands());
+    let client = server.client()?;
+    let cli = server.commands();
     link_identifiers(&client).await?;
     let undecided = format!("{PRO} && customer.cart == \"full\"");
     put(&server, "undecided", &undecided).await?;
     publish(&client, &greeting("undecided", 100)).await?;
     for n in 100..=120 {
-        let (known, visitor) = (format!("crm={n}"), format!("visitor={n}"));
+        let known = format!("crm={n}");
+        let visitor = format!("visitor={n}");
         // The two records match the audience only when merged. The linking signal also empties the cart, so only the last
         // customer, whose cart stays full, may join.
         let cart = if n == 120 { "full" } else { "empty" };

@@ -34,9 +34,11 @@ async fn import(server: &Server, identifier: &str, rows: &str) -> Result<Value> 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn new_definitions_read_merged_records_on_other_nodes() -> Result<()> {
     let cluster = Cluster::start(3, Setup::default()).await?;
-    let (client, cli) = (cluster.client()?, cluster.commands());
+    let client = cluster.client()?;
+    let cli = cluster.commands();
     cli.ends(0, &words("identity put id device")).await?;
-    let (names, large) = (["ann", "bo", "cy", "di", "ed", "flo"], days_ago(20)?);
+    let names = ["ann", "bo", "cy", "di", "ed", "flo"];
+    let large = days_ago(20)?;
     let mut signups = String::new();
     for name in names {
         for (total, time) in [(300, days_ago(30)?), (200, large), (50, days_ago(10)?)] {
@@ -109,9 +111,11 @@ async fn a_row_counts_once_after_the_window_a_merge_and_a_restore() -> Result<()
 #[ignore = "slow"]
 async fn signals_count_after_the_trace_has_dropped_them() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
-    let (client, cli) = (server.client()?, server.commands());
+    let client = server.client()?;
+    let cli = server.commands();
     cli.ends(0, &words("identity put id device")).await?;
-    let (ordered, viewed) = (days_ago(20)?, days_ago(10)?);
+    let ordered = days_ago(20)?;
+    let viewed = days_ago(10)?;
     for (identifier, name) in [("id", "ann"), ("device", "bo")] {
         let order = signal("shop.order", &Identifier::new(identifier, name), "order");
         let order = order.time(ordered).data(&json!({ "total": 200 }))?;
@@ -147,7 +151,8 @@ attributes: { seats: body.seats }
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn every_route_gives_the_same_attributes_and_memberships() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
-    let (client, cli) = (server.client()?, server.commands());
+    let client = server.client()?;
+    let cli = server.commands();
     let path = |name: &str| server.scratch().join(name).display().to_string();
     std::fs::write(path("hook.yaml"), HOOK)?;
     cli.ends(0, &["hook", "put", "shop", "--file", &path("hook.yaml")]).await?;

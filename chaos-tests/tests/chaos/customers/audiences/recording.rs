@@ -26,7 +26,8 @@ async fn preview(server: &Server, kind: &str) -> Result<Value> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn signals_are_counted_or_their_loss_is_reported() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
-    let (client, cli) = (server.client()?, server.commands());
+    let client = server.client()?;
+    let cli = server.commands();
     let sent =
         async |kind: &str, name: &str| send(&client, signal(kind, &customer(name), "1")).await;
     sent("shop.paid", "ann").await?;
@@ -59,7 +60,8 @@ async fn signals_are_counted_or_their_loss_is_reported() -> Result<()> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_dashboard_from_before_the_upgrade_records_its_types() -> Result<()> {
     let server = start_on_kept("0.3.0").await?;
-    let (client, cli) = (server.client()?, server.commands());
+    let client = server.client()?;
+    let cli = server.commands();
     let path = server.scratch().join("sales.yaml").display().to_string();
     std::fs::write(&path, SALES)?;
     cli.ends(0, &["dashboard", "put", &path]).await?;

@@ -11,7 +11,8 @@ use sojourn_chaos_tests::process::{Server, Setup};
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn counts_and_sums_are_filled_from_earlier_signals() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
-    let (client, cli) = (server.client()?, server.commands());
+    let client = server.client()?;
+    let cli = server.commands();
     publish(&client, &EVERYONE.replace("crm.synced", "shop.order")).await?;
     let order = async |who: &str, days: i64, total: f64| {
         let order = event("shop.order", who).time(days_ago(days)?);
@@ -50,7 +51,8 @@ async fn counts_and_sums_are_filled_from_earlier_signals() -> Result<()> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_merge_adds_measures_and_leaves_one_member() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
-    let (client, cli) = (server.client()?, server.commands());
+    let client = server.client()?;
+    let cli = server.commands();
     link_identifiers(&client).await?;
     put(&server, "buyers", "happened(shop.order, 30d)").await?;
     put(&server, "regulars", "count(shop.order, 30d) >= 2").await?;
@@ -70,7 +72,8 @@ async fn a_merge_adds_measures_and_leaves_one_member() -> Result<()> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_erasure_removes_the_member_and_lowers_the_count() -> Result<()> {
     let mut server = Server::start(Setup::default()).await?;
-    let (client, cli) = (server.client()?, server.commands());
+    let client = server.client()?;
+    let cli = server.commands();
     put(&server, "pro", PRO).await?;
     set_plan(&client, "ann", "pro").await?;
     set_plan(&client, "bob", "pro").await?;

@@ -12,7 +12,8 @@ async fn buy(client: &Client, who: &str, total: &str) -> Result<()> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn previews_report_unreadable_values_and_unset_attributes() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
-    let (client, cli) = (server.client()?, server.commands());
+    let client = server.client()?;
+    let cli = server.commands();
     for (who, total) in [("ada", "150.00"), ("bob", "1,500")] {
         set_plan(&client, who, "pro").await?;
         buy(&client, who, total).await?;
@@ -38,7 +39,8 @@ async fn previews_report_unreadable_values_and_unset_attributes() -> Result<()> 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn finishing_the_upgrade_corrects_audiences_and_starts_no_journey() -> Result<()> {
     let server = start_on_kept("0.3.0").await?;
-    let (client, cli) = (server.client()?, server.commands());
+    let client = server.client()?;
+    let cli = server.commands();
     put(&server, "large", LARGE).await?;
     let thanks = "{ journey: thanks, entry: [{ joins: large, per_day: 9 }], stages: [{ stage: a, end: done }] }";
     publish(&client, thanks).await?;

@@ -52,7 +52,8 @@ async fn until_in(client: &Client, who: &str, stage: &str, outcome: Option<&str>
 async fn migrated_executions_hear_notices_and_no_version_runs_without_its_audiences() -> Result<()>
 {
     let server = Server::start(Setup::default()).await?;
-    let (client, cli) = (server.client()?, server.commands());
+    let client = server.client()?;
+    let cli = server.commands();
     let run = async |code: i32, line: &str| cli.ends(code, &words(line)).await;
     put(&server, "pro", PRO).await?;
     put(&server, "teams", TEAMS).await?;

@@ -38,7 +38,8 @@ async fn counts(cli: &Cli, expected: &[(&str, u32)]) -> Result<()> {
 
 /// Takes one execution through three merges, on a server that links identifiers.
 pub async fn filters_follow_merges(server: &Server) -> Result<()> {
-    let (client, cli) = (&server.client()?, &server.commands());
+    let client = &server.client()?;
+    let cli = &server.commands();
     publish(client, TOUR).await?;
     let started = tell(client, "tour.start", "t1", "visitor=t").await?;
     let id = &started.parts[0].execution;

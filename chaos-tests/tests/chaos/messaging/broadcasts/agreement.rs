@@ -26,7 +26,8 @@ const POLICY: &str =
 async fn every_report_agrees_with_the_relay() -> Result<()> {
     // With this seed, one reader is merged between the email and their click.
     let seed = std::env::var("SOJOURN_SEED").map_or(Ok(3), |seed| seed.parse::<u64>())?;
-    let (mut rng, mut all) = (StdRng::seed_from_u64(seed), Vec::from_iter(0..MEMBERS));
+    let mut rng = StdRng::seed_from_u64(seed);
+    let mut all = Vec::from_iter(0..MEMBERS);
     all.shuffle(&mut rng);
     // A third of the members are merged before the review, a third while the emails are pending, and a third after they are sent.
     let merged = all.clone();
@@ -46,7 +47,9 @@ async fn every_report_agrees_with_the_relay() -> Result<()> {
     let of = |groups: &[&[usize]]| super::addresses(groups.concat());
 
     let world = World::start().await?;
-    let (client, cli, relay) = (&world.shop.client, &world.cli, &world.shop.relay);
+    let client = &world.shop.client;
+    let cli = &world.cli;
+    let relay = &world.shop.relay;
     client.put_contact_policy(POLICY, "ann").await?;
     for n in 0..MEMBERS {
         world.add(n).await?;
@@ -145,7 +148,8 @@ async fn every_report_agrees_with_the_relay() -> Result<()> {
         world.save(name, &when).await?;
         world.has_members(name, &expected).await?;
     }
-    let (card, count) = (world.card("news").await?, accepted.len() as f64);
+    let card = world.card("news").await?;
+    let count = accepted.len() as f64;
     for (name, expected) in [
         ("Sent", count),
         ("Click rate", 2.0 / count),
@@ -292,7 +296,8 @@ async fn a_bounce_spares_opened_emails_and_staff() -> Result<()> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn records_outlast_a_change_of_policy_and_a_restore() -> Result<()> {
     let world = World::start().await?;
-    let (client, cli) = (&world.shop.client, &world.cli);
+    let client = &world.shop.client;
+    let cli = &world.cli;
     client.put_contact_policy("caps: [{ of: [sink], at_most: 5, within: 7d }]", "ann").await?;
     publish(client, ORDER).await?;
     world.shop.relay.refuse(&address(9), "450 4.2.0 mailbox busy");

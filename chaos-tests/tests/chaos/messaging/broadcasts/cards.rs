@@ -31,7 +31,8 @@ async fn a_card_counts_broadcasts_whenever_it_was_saved() -> Result<()> {
     for is_early in [true, false] {
         let public = setup().env("SOJOURN_LISTEN__PUBLIC_URL", "http://localhost");
         let (shop, cli) = shop(public, 0).await?;
-        let (client, text) = (&shop.client, format!("dashboard: mail{CARDS}"));
+        let client = &shop.client;
+        let text = format!("dashboard: mail{CARDS}");
         link_identifiers(client).await?;
         client.publish_paths("paths: all\ntouchpoints: [paid]", "", "ann").await?;
         add_members(client, 0..3).await?;

@@ -78,7 +78,8 @@ async fn a_relay_that_accepts_14_emails_a_second_refuses_few() -> Result<()> {
     run(&cli, 0, &format!("{SEND} --at-most {members}")).await?;
     sent(&shop.client).await?;
     ensure!(recipients(&shop.relay) == addresses(0..members));
-    let (attempts, connections) = (shop.relay.asked().len(), shop.relay.greetings().len());
+    let attempts = shop.relay.asked().len();
+    let connections = shop.relay.greetings().len();
     eprintln!("{members} emails took {attempts} attempts and {connections} connections");
     ensure!(attempts * 10 <= members * 11 && connections <= 16);
     run(&cli, 0, "cluster status").await.map(drop)

@@ -37,7 +37,8 @@ fn by_code(rows: &Value) -> Value {
 
 /// Adds a member. `obstacle` is the code of the reason why they cannot be emailed, or empty.
 async fn add(shop: &Shop, n: usize, to: &str, obstacle: &str) -> Result<()> {
-    let (who, cli) = (format!("crm={n}"), shop.server.commands());
+    let who = format!("crm={n}");
+    let cli = shop.server.commands();
     let mut attributes = json!({ "plan": "pro", "email": to, "seats": 0 });
     if obstacle != "missing_value" {
         attributes["name"] = json!(n.to_string());
@@ -63,7 +64,8 @@ async fn add(shop: &Shop, n: usize, to: &str, obstacle: &str) -> Result<()> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_relay_gets_exactly_the_members_whom_the_review_counts() -> Result<()> {
     for seed in 0..scaled(2) as u64 {
-        let (mut random, is_once) = (StdRng::seed_from_u64(seed), seed % 2 == 0);
+        let mut random = StdRng::seed_from_u64(seed);
+        let is_once = seed % 2 == 0;
         let (shop, cli) = shop(setup(), 0).await?;
         let client = &shop.client;
         publish(client, RECEIPT).await?;
@@ -76,7 +78,8 @@ async fn the_relay_gets_exactly_the_members_whom_the_review_counts() -> Result<(
         );
         client.put_contact_policy(&policy, "ann").await?;
 
-        let (mut expected, mut excluded) = (Vec::new(), BTreeMap::<&str, u64>::new());
+        let mut expected = Vec::new();
+        let mut excluded = BTreeMap::<&str, u64>::new();
         let obstacles = [
             "",
             "cap",
@@ -184,7 +187,8 @@ async fn nobody_is_reached_without_a_relay() -> Result<()> {
 async fn readers_get_the_closest_language_and_unusable_values_are_noted() -> Result<()> {
     let (shop, cli) = shop(setup(), 0).await?;
     for tag in ["fr-BE", "fr-FR", "pt-BR", "zh", "zh-TW", "en-GB", "sr-Cyrl"] {
-        let (name, text) = (format!("news.{tag}"), format!("Subject: {tag}\n\nx"));
+        let name = format!("news.{tag}");
+        let text = format!("Subject: {tag}\n\nx");
         shop.client.put_template(&name, &text, None, "ann").await?;
     }
     let readers = [
@@ -222,7 +226,8 @@ async fn readers_get_the_closest_language_and_unusable_values_are_noted() -> Res
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn reviews_count_postponed_messages_and_values_that_a_journey_prints() -> Result<()> {
     let (shop, cli) = shop(setup(), 1).await?;
-    let (client, who) = (&shop.client, "email=c0@example.org");
+    let client = &shop.client;
+    let who = "email=c0@example.org";
     publish(
         client,
         &WELCOME.replace("template: news", "subject: 'Hi {{ customer.name }}', text: x"),
@@ -280,7 +285,8 @@ async fn members_who_move_to_an_address_before_their_turn_add_no_copy() -> Resul
     let taken = recipients(&shop.relay).remove(0);
     for n in 11..14 {
         add(&shop, n, &taken, "").await?;
-        let (listed, unlisted) = (n + 3, n + 100);
+        let listed = n + 3;
+        let unlisted = n + 100;
         add(&shop, unlisted, &taken, "").await?;
         let merge = format!("customer merge crm={listed} --into crm={unlisted} --reason test");
         run(&cli, 0, &merge).await?;

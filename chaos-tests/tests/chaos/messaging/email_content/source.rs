@@ -67,7 +67,8 @@ pub(super) async fn agrees_with_the_counts(
     run("customer merge id=eve --into id=zed --reason test").await?;
     relay.accept_all();
     let waiting = until_execution(client, &zed, "order", "has moved", |_| true).await?;
-    let (id, number) = (&waiting.id, waiting.failed[0].number);
+    let id = &waiting.id;
+    let number = waiting.failed[0].number;
     run(&format!("execution retry {id} {number} --new-key --reason test")).await?;
     until_execution(client, &zed, "order", "is sent", |e| e.owed.is_empty() && e.failed.is_empty())
         .await?;

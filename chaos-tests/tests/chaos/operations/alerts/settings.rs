@@ -14,7 +14,8 @@ use sojourn_client::Code;
 #[ignore = "slow"]
 async fn the_most_specific_rule_applies_and_mistakes_are_refused() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
-    let (client, cli) = (server.client()?, server.commands());
+    let client = server.client()?;
+    let cli = server.commands();
     publish(&client, TRIAL).await?;
     let _api = pager(&cli).await?;
     for (command, why) in [
@@ -59,7 +60,8 @@ async fn a_recipient_can_be_an_operation_of_an_endpoint() -> Result<()> {
         let is_known = request.body.contains("#ops");
         (200, json!({ "ok": is_known, "error": "channel_not_found" }))
     });
-    let (slack, bench) = (slack.await?, Bench::start().await?);
+    let slack = slack.await?;
+    let bench = Bench::start().await?;
     let definition = include_str!("../../../../../formats/presets/slack/endpoint.yaml");
     let token = "--credential token=token";
     bench.endpoint(&slack.url, definition, token).await?;

@@ -173,7 +173,8 @@ impl Drop for Reader {
 
 impl Reader {
     async fn start() -> Result<Reader> {
-        let (directory, home) = (tempfile::tempdir()?, tempfile::tempdir()?);
+        let directory = tempfile::tempdir()?;
+        let home = tempfile::tempdir()?;
         let program = home.path().join("sojourn");
         std::os::unix::fs::symlink(binary::sojourn()?.canonicalize()?, &program)?;
         let log_path = home.path().join("log");

@@ -61,7 +61,8 @@ impl Report {
     }
 
     fn print(&self, row: &ErasureRow, output: &mut Output) {
-        let (word, response) = (self.word, &self.response);
+        let word = self.word;
+        let response = &self.response;
         if output.json() {
             return output.line(&json!({
                 "line": row.line,
@@ -86,7 +87,8 @@ impl Report {
         }));
         parts.extend(Some(response.detail.clone()).filter(|text| !text.is_empty()));
         let text = parts.join("; ").replace(char::is_control, " ");
-        let (line, word) = (row.line, word.replace('_', " "));
+        let line = row.line;
+        let word = word.replace('_', " ");
         output.data(format_args!("line {line:<6} {word:<14}  {text}"));
     }
 }
@@ -164,7 +166,8 @@ pub(super) async fn erase(
             }
         }
     }
-    let (mut totals, mut unsettled) = (BTreeMap::<&str, u64>::new(), 0);
+    let mut totals = BTreeMap::<&str, u64>::new();
+    let mut unsettled = 0;
     for rows in list.rows.chunks(CONCURRENCY * 32) {
         let each: Vec<_> = rows.iter().map(|row| erase_row(client, args, row)).collect();
         let mut reports = futures_util::stream::iter(each).buffered(CONCURRENCY);

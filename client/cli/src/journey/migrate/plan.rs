@@ -11,7 +11,8 @@ pub(super) fn text(
     migration: &v1::Migration,
     plan: &v1::PlanMigrationResponse,
 ) -> String {
-    let (from, to) = (migration.from_version, migration.to_version);
+    let from = migration.from_version;
+    let to = migration.to_version;
     let at_least = if plan.at_least { "at least " } else { "" };
     let plural = if plan.executions == 1 { "" } else { "s" };
     let mut sections = vec![format!(

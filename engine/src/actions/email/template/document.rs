@@ -7,7 +7,8 @@ use sojourn_journey::template::{CLOSE, OPEN};
 /// Whether `text` is a whole HTML document. Comments and placeholders for Liquid tags may precede its first tag.
 pub(super) fn is_document(text: &str) -> bool {
     // Text and markup between Liquid tags may belong to a `capture` rather than to the message.
-    let (mut after_liquid, mut at_start) = (false, true);
+    let mut after_liquid = false;
+    let mut at_start = true;
     for token in html::tokens(text.trim_start_matches('\u{feff}')) {
         match token {
             _ if !at_start && !after_liquid => return false,

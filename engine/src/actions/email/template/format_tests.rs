@@ -26,7 +26,8 @@ fn an_earlier_template_keeps_its_parser_and_is_reported() {
 
 #[test]
 fn an_earlier_layout_has_no_language_line() {
-    let (text, layout) = ("Layout: brand\nSubject: Hi\n\nA", "Language: English\n{{ content }}");
+    let text = "Layout: brand\nSubject: Hi\n\nA";
+    let layout = "Language: English\n{{ content }}";
     let content = fill_as(Syntax::Placeholders, text, layout, "").expect("content");
     assert_eq!(content.text.as_deref(), Some("Language: English\n\nA\n"));
 }

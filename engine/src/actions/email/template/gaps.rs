@@ -10,7 +10,8 @@ pub(super) fn close_in_tables_and_lists(text: &str, budget: &Budget) -> Result<S
     let mut gap = String::new();
     // The indentation of the open table.
     let mut table: Option<&str> = None;
-    let (mut in_fence, mut after_item) = (false, false);
+    let mut in_fence = false;
+    let mut after_item = false;
     let mut lines = text.split_inclusive('\n');
     while let Some(line) = lines.next() {
         let content = line.trim_start();

@@ -140,7 +140,8 @@ impl Layout {
                 [before, after].map(|half| render(&marked, half))
             }
         };
-        let (before, after) = (before?, after?);
+        let before = before?;
+        let after = after?;
         values.omitted.extend(before.warnings);
         values.omitted.extend(after.warnings);
         Ok(self.assemble(&before.html, content, &after.html, style))
@@ -246,7 +247,8 @@ img {{ max-width: 100%; height: auto; border: 0 }}
 /// Adds the preview text that mail clients show after the subject. Invisible padding stops them from filling the rest of the
 /// preview with the start of the body.
 pub(super) fn add_preheader(document: &mut String, preheader: &str) {
-    let (mut position, mut body_start) = (0, None);
+    let mut position = 0;
+    let mut body_start = None;
     for token in html::tokens(document) {
         position += token.source().len();
         match token {

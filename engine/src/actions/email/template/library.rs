@@ -233,7 +233,8 @@ impl Library {
         };
         let layout = template.as_ref().map_or_else(|| self.only_layout(), |t| t.layout.as_deref());
         let layout = layout.and_then(|name| self.layout(name, language).ok());
-        let (template, layout) = (template.as_deref(), layout.as_deref());
+        let template = template.as_deref();
+        let layout = layout.as_deref();
         let name = layout.and_then(|layout| layout.addresses.fixed_name());
         let colour = template.and_then(|t| t.colour).or_else(|| layout?.colour);
         Brand {

@@ -80,7 +80,8 @@ impl Format {
             return Ok(parsed);
         }
         let mut parser = parsed.into_iter();
-        let (mut events, mut open) = (Vec::with_capacity(parser.len()), 0);
+        let mut events = Vec::with_capacity(parser.len());
+        let mut open = 0;
         while let Some(event) = parser.next() {
             let is_indented =
                 matches!(event, Event::Start(Tag::CodeBlock(CodeBlockKind::Indented)));

@@ -29,7 +29,8 @@ pub(super) fn parse<'a>(text: &'a str, budget: &Budget) -> Result<Vec<Event<'a>>
 
 fn pay_for_tree(text: &str, budget: &Budget) -> Result<(), OverBudget> {
     // Upper bounds for the open table's width, to which the parser pads every row, and for the depth of lists.
-    let (mut columns, mut depth) = (0, 0);
+    let mut columns = 0;
+    let mut depth = 0;
     for line in text.lines().flat_map(|line| line.split('\r')) {
         let count = |wanted: fn(&u8) -> bool| line.bytes().filter(wanted).count();
         if line.trim_start_matches([' ', '\t']).is_empty() {

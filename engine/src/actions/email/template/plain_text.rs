@@ -181,7 +181,8 @@ impl Writer {
     }
 
     fn word(&mut self, word: &str) -> Result<(), OverBudget> {
-        let (breaks, gap) = (std::mem::take(&mut self.breaks), std::mem::take(&mut self.gap));
+        let breaks = std::mem::take(&mut self.breaks);
+        let gap = std::mem::take(&mut self.gap);
         self.budget.write(breaks + gap.len() + word.len())?;
         self.after_button = false;
         let label_starts = self.link.as_ref().is_some_and(|l| l.1 == self.out.len());

@@ -19,7 +19,8 @@ pub(super) fn fill_as(
     let customer = Customer::new(Identifier::new("id", "ann").expect("an identifier"));
     let mut execution = preview::blank_execution(&customer, Time(0));
     execution.vars.insert("v".into(), Value::String(value.into()));
-    let (base, library) = (Base::default(), Library::default());
+    let base = Base::default();
+    let library = Library::default();
     let to = Recipient::new(&customer, &execution, &base, Time(0));
     let Source::Template(template) = read(text)? else {
         panic!("not a template: {text}");

@@ -104,10 +104,13 @@ impl AwakeCustomer {
             return Ok(response);
         };
         self.recalled = None;
-        let (context, view, changes) = (&*self.context, self.context.view(), &mut draft.changes);
+        let context = &*self.context;
+        let view = self.context.view();
+        let changes = &mut draft.changes;
         let workspace = view.workspace_or_empty(&self.me.workspace);
-        let (watchers, audiences, now) =
-            (&workspace.watchers, &workspace.audiences, changes.moment.at);
+        let watchers = &workspace.watchers;
+        let audiences = &workspace.audiences;
+        let now = changes.moment.at;
         if types.is_none() {
             audiences.begin(Arc::make_mut(&mut changes.customer));
         }

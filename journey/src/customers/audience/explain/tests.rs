@@ -11,7 +11,8 @@ const NOW: Time = Time(20_000 * DAY);
 /// A brute-force version of `Audience::assess`, which evaluates the condition whenever a count or sum can change.
 fn exhaustively(audience: &Audience, customer: &Customer) -> (bool, Option<Time>) {
     let is_member = |time| audience.verdict(customer, time) == Verdict::Member;
-    let (member, mut times) = (is_member(NOW), Vec::new());
+    let member = is_member(NOW);
+    let mut times = Vec::new();
     for measure in audience.measures() {
         measure.turning_points(&customer.audiences, None, &mut times);
     }

@@ -82,7 +82,8 @@ impl DecisionBuilder<'_> {
 
     /// The signals in `seen` that arrived before the trigger's `within` window closed for this visit.
     fn in_window(&self, within: Option<&Wait>, seen: &[RecentSignal]) -> Vec<RecentSignal> {
-        let (began, base) = (self.state.visit.began.at, &self.compiled.base);
+        let began = self.state.visit.began.at;
+        let base = &self.compiled.base;
         let end = within.map(|wait| wait.due(began, base, &self.scope(None)).ok());
         let is_in_time = |s: &&RecentSignal| end.is_none_or(|end| Some(s.at) <= end);
         seen.iter().take_while(is_in_time).copied().collect()

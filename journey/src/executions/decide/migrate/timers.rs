@@ -104,7 +104,8 @@ impl Transfer {
         filled: &Filled,
     ) -> Transfer {
         let mut mover = Mover { versions, before, scope, filled, result: Transfer::default() };
-        let (old_journey, new_journey) = (&versions.old.deadlines, &versions.new.deadlines);
+        let old_journey = &versions.old.deadlines;
+        let new_journey = &versions.new.deadlines;
         mover.deadlines(TimerKind::JourneyDeadline, old_journey, new_journey);
         let ways = old.transitions.iter();
         let begun = ways.filter_map(|way| Some((way, before.patterns.get(&way.place)?.as_slice())));
@@ -266,7 +267,8 @@ impl<'a> Mover<'a> {
     /// Carries one timer over to the new version. `start` is when its wait would have begun had the execution always been on that
     /// version.
     fn wait(&mut self, new: Timed<'_>, progress: Progress<'_>, start: Time) {
-        let (base, now) = (&self.versions.new.base, self.scope.now);
+        let base = &self.versions.new.base;
+        let now = self.scope.now;
         let recompute = self.versions.migration.recompute;
         let computed = new.due(start, base, &self.scope);
         // These timers are recomputed from the definition later on, which would overwrite a due time kept from the old version. A
@@ -313,8 +315,10 @@ impl<'a> Mover<'a> {
     }
 
     fn repeat(&mut self, old: Option<&Repeat>, new: &Repeat) {
-        let (base, now) = (&self.versions.new.base, self.scope.now);
-        let (began, recompute) = (self.before.visit.began.at, self.versions.migration.recompute);
+        let base = &self.versions.new.base;
+        let now = self.scope.now;
+        let began = self.before.visit.began.at;
+        let recompute = self.versions.migration.recompute;
         let timed = Timed::wait(&new.place, TimerKind::Repeat, &new.every);
         let Some(old) = old else {
             let start = if recompute { began } else { now };

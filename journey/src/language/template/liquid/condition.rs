@@ -116,7 +116,8 @@ impl Renderer<'_> {
         right: &Operand,
     ) -> Result<bool, String> {
         use Operand::{Blank, Empty};
-        let (a, b) = (self.tested(left)?, self.tested(right)?);
+        let a = self.tested(left)?;
+        let b = self.tested(right)?;
         let keyword = match ((left, &a), (right, &b)) {
             ((Blank | Empty, _), (Blank | Empty, _)) => Some(false),
             ((Blank, _), (_, value)) | ((_, value), (Blank, _)) => {

@@ -240,11 +240,13 @@ impl Renderer<'_> {
     }
 
     fn range(&mut self, from: &Operand, to: &Operand) -> Result<Datum, String> {
-        let (from, to) = (self.operand(from)?, self.operand(to)?);
+        let from = self.operand(from)?;
+        let to = self.operand(to)?;
         let end = |end: &Datum| {
             values::leading_integer(&end.value).map_err(|why| format!("a range {why}"))
         };
-        let (first, last) = (end(&from)?, end(&to)?);
+        let first = end(&from)?;
+        let last = end(&to)?;
         if last.saturating_sub(first) >= MAX_ITERATIONS as i64 {
             return Err(format!("a range has more than {MAX_ITERATIONS} numbers"));
         }

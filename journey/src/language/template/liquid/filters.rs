@@ -91,7 +91,8 @@ impl Filter {
     }
 
     pub fn misused(&self) -> String {
-        let (name, parameters) = (self.name, self.parameters.join(", "));
+        let name = self.name;
+        let parameters = self.parameters.join(", ");
         let colon = if parameters.is_empty() { "" } else { ": " };
         format!("has the wrong arguments for `{name}`; write `| {name}{colon}{parameters}`")
     }

@@ -55,7 +55,8 @@ impl<'a> Renderer<'a> {
         let items = segment(value, offset, option("limit", each.limit.as_ref())?);
         let length = items.len() as i64;
         let columns = option("cols", each.columns.as_ref())?.unwrap_or(length);
-        let (mut row, mut column) = (1, 0);
+        let mut row = 1;
+        let mut column = 0;
         self.write("<tr class=\"row1\">\n")?;
         for (index, item) in (0..).zip(items) {
             if index > 0 && column == columns {

@@ -117,7 +117,8 @@ impl Search<'_> {
             Node::Capture(_, body) | Node::IfChanged(body) => self.nodes(body),
             Node::Cycle { values, .. } => self.operands(values),
             Node::If(branches) => {
-                let (mut found, mut optional) = (Vec::new(), Vec::new());
+                let mut found = Vec::new();
+                let mut optional = Vec::new();
                 for (condition, body) in branches {
                     found.extend(condition.iter().flat_map(|c| self.condition(c, &mut optional)));
                     found.extend(self.nodes(body));

@@ -4,7 +4,9 @@
 /// themselves. Backslash escapes apply only to strings inside brackets, because those belong to CEL
 /// expressions; Liquid's own strings have no escapes.
 pub(super) fn outermost(text: &str) -> impl Iterator<Item = usize> {
-    let (mut depth, mut quote, mut escaped) = (0_usize, None, false);
+    let mut depth = 0_usize;
+    let mut quote = None;
+    let mut escaped = false;
     text.char_indices().filter_map(move |(at, c)| {
         let before = depth;
         match (quote, c) {

@@ -59,7 +59,8 @@ pub(crate) async fn prune(archive: &Archive, cluster: &str) -> Result<(), Backup
     let Some(oldest) = archive.oldest_of(cluster).await? else {
         return Ok(());
     };
-    let (consent, stops) = (list(archive, CONSENT).await?, list(archive, STOPS).await?);
+    let consent = list(archive, CONSENT).await?;
+    let stops = list(archive, STOPS).await?;
     for file in consent.into_iter().chain(stops) {
         if file.cluster == cluster && file.precedes(oldest.at) {
             archive.delete(&file.name).await?;

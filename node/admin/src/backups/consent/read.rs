@@ -48,7 +48,8 @@ pub async fn read(
     let mut own = by_cluster.remove(backup.cluster.as_str()).unwrap_or_default();
     own.sort_by_key(|span| (span.shard, span.after));
     let backup_at = backup.at.as_microsecond();
-    let (mut until, mut incomplete) = (i64::MAX, Vec::new());
+    let mut until = i64::MAX;
+    let mut incomplete = Vec::new();
     for (group, position) in positions_of(backup) {
         let spans = own[own.partition_point(|span| span.shard < group)..].iter();
         let (current_at, is_whole) = follow(spans.take_while(|s| s.shard == group), position);
@@ -81,7 +82,8 @@ pub async fn read(
 /// Follows a group's spans, ordered by their starts, from a backup's position. Returns the time up to which they continue
 /// it, and whether there are any and they have no gap.
 fn follow<'a>(spans: impl Iterator<Item = &'a ConsentSpan>, mut reached: u64) -> (i64, bool) {
-    let (mut until, mut is_whole) = (0, false);
+    let mut until = 0;
+    let mut is_whole = false;
     for span in spans {
         is_whole = span.after <= reached;
         if !is_whole {

@@ -61,7 +61,8 @@ impl Replica {
     /// Everything that has changed after a log index.
     pub(super) async fn changes(&self, after: u64) -> Result<ConsentSpan, BackupError> {
         // The time is read before the position, and that before the changes, so the span claims no more than it has.
-        let (group, now) = (self.group(), clock::wall().0);
+        let group = self.group();
+        let now = clock::wall().0;
         let age = group.age().filter(|_| group.is_current());
         let applied = group.applied().borrow().map_or(0, |at| at.index);
         let mut span = ConsentSpan {
@@ -90,7 +91,8 @@ impl Replica {
                 let hashes = spawn_blocking(move || shard_changes::candidates(&machine, after));
                 let hashes = hashes.await.map_err(BackupError::store)?;
                 for page in hashes.chunks(CUSTOMERS_AT_ONCE) {
-                    let (machine, page) = (shard.machine.clone(), page.to_vec());
+                    let machine = shard.machine.clone();
+                    let page = page.to_vec();
                     let read = spawn_blocking(move || {
                         let collect = |hash| shard_changes::collect(&machine, hash, &mut span);
                         page.into_iter().try_for_each(collect).map(|()| span)

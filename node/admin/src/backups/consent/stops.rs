@@ -68,7 +68,8 @@ pub(crate) async fn read(
     origin: &str,
     lost: &mut Vec<String>,
 ) -> Result<Option<Stops>, BackupError> {
-    let (mut found, mut doubts) = (Vec::new(), BTreeSet::new());
+    let mut found = Vec::new();
+    let mut doubts = BTreeSet::new();
     for file in files::list(archive, STOPS).await? {
         if file.cluster == backup.cluster && !file.precedes(backup.at) {
             match archive.read_message::<Stops>(&file.name).await? {

@@ -56,7 +56,8 @@ impl Writer {
             (state.erasures.origin.clone(), state.restored_consent.clone())
         };
         let origin = if origin.is_empty() { node.cluster.clone() } else { origin };
-        let (owned, plan) = (place.to_owned(), plan.clone());
+        let owned = place.to_owned();
+        let plan = plan.clone();
         let archive = tokio::task::spawn_blocking(move || {
             Archive::open(&owned, false, plan.credentials, plan.key_file.as_deref())
         });
@@ -136,9 +137,12 @@ impl Writer {
         if self.has_unsaved_changes {
             self.save(node).await?;
         }
-        let (read, mut stored, mut outcome) = (self.positions(), None, Ok(()));
+        let read = self.positions();
+        let mut stored = None;
+        let mut outcome = Ok(());
         for replica in Replica::all(node) {
-            let (key, start) = (replica.key(), replica.journal_start());
+            let key = replica.key();
+            let start = replica.journal_start();
             let after = match read.get(&key).copied() {
                 Some(position) if position >= start => position,
                 position => {
@@ -192,7 +196,8 @@ impl Writer {
     async fn save(&mut self, node: &ClusterContext) -> Result<(), BackupError> {
         if !self.archive.has(&self.anchor).await? {
             self.is_lost = true;
-            let (place, anchor) = (&self.archive.name, &self.anchor);
+            let place = &self.archive.name;
+            let anchor = &self.anchor;
             return Err(BackupError::Store(format!("{place} no longer has {anchor}")));
         }
         self.archive.write_message(&self.name, &self.file).await?;

@@ -54,7 +54,8 @@ impl Verifier<'_> {
     /// Checks the signature, whose algorithm must be in the named list of the discovery document.
     fn signed<'t>(&self, token: &'t str, algorithms: &str) -> Result<Jwt<'t>, String> {
         let token = Jwt::parse(token)?;
-        let (algorithm, configuration) = (token.algorithm(), self.configuration);
+        let algorithm = token.algorithm();
+        let configuration = self.configuration;
         if !configuration.supports(algorithms, algorithm, "RS256") {
             return Err(format!("its algorithm {algorithm:?} is not one that the provider lists"));
         }
@@ -77,7 +78,8 @@ impl Verifier<'_> {
     }
 
     fn check_issuer(&self, claims: &Object) -> Result<(), String> {
-        let (found, expected) = (text(claims, "iss")?, self.provider.issuer.as_str());
+        let found = text(claims, "iss")?;
+        let expected = self.provider.issuer.as_str();
         // Google may leave out the scheme.
         let bare = expected.split_once("://").map_or(expected, |(_, rest)| rest);
         if [expected, bare, bare.trim_end_matches('/')].contains(&found) {

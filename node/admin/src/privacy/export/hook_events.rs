@@ -19,7 +19,9 @@ pub(super) struct HookExport {
 impl HookExport {
     /// The lines, and a note for each hook with events that were left out. Blocks.
     pub fn run(&self, state: &CatalogState) -> (Vec<String>, Vec<String>) {
-        let (mut lines, mut left_out, mut room) = (Vec::new(), Vec::new(), EXPORTED_BYTES);
+        let mut lines = Vec::new();
+        let mut left_out = Vec::new();
+        let mut room = EXPORTED_BYTES;
         let mut shortened = 0;
         for kept in state.hook_data.events(&self.workspace) {
             let Some(how) = kept.concerns(&self.person) else {
@@ -46,7 +48,8 @@ impl HookExport {
             }
         }
         let notes = left_out.chunk_by(|a, b| a == b).map(|events| {
-            let (hook, count) = (events[0], events.len());
+            let hook = events[0];
+            let count = events.len();
             format!(
                 "The export leaves out {count} of the matching events of hook {hook}, which may be about other people or \
                  exceed the size limit. Review them with `sojourn hook events {hook}`."

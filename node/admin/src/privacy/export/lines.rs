@@ -88,7 +88,8 @@ pub(super) fn suppressions(
     workspace: &str,
     addresses: impl IntoIterator<Item = String>,
 ) -> Vec<String> {
-    let (mut lines, mut events) = (BTreeMap::new(), Vec::new());
+    let mut lines = BTreeMap::new();
+    let mut events = Vec::new();
     for address in addresses {
         for change in
             catalog.suppression_feed.of_address(workspace, &hashed_address(workspace, &address))

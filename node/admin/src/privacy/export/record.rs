@@ -109,8 +109,11 @@ impl Page<'_> {
         cursor: Cursor,
         catalog: Option<&CatalogState>,
     ) -> Result<Option<Cursor>, ReadError> {
-        let (shard, hash, record) = (self.shard, self.hash, self.record);
-        let (workspace, key) = (record.workspace.as_str(), &record.customer.key);
+        let shard = self.shard;
+        let hash = self.hash;
+        let record = self.record;
+        let workspace = record.workspace.as_str();
+        let key = &record.customer.key;
         Ok(Some(match cursor {
             Cursor::Start => {
                 if record.pointer().is_none() {
@@ -134,7 +137,8 @@ impl Page<'_> {
                 None => Cursor::Ended(0, 0),
             },
             Cursor::Ended(slot, run) => {
-                let (first, last) = ((hash, slot, run), (hash, u64::MAX, u32::MAX));
+                let first = (hash, slot, run);
+                let last = (hash, u64::MAX, u32::MAX);
                 let found = read::ended(shard, first, last, ENDED_AT_ONCE + 1)?;
                 for ended in found.iter().take(ENDED_AT_ONCE) {
                     if ended.workspace == workspace && ended.execution.customer == *key {

@@ -33,7 +33,8 @@ pub(super) async fn candidate(
     id: String,
     before: i64,
 ) -> Result<Option<Erasure>, Status> {
-    let (call, start) = (CallContext::internal(), std::slice::from_ref(&id));
+    let call = CallContext::internal();
+    let start = std::slice::from_ref(&id);
     let found = records::find(api, &call, workspace, start, i64::MAX).await?;
     let since = found.get(&id).and_then(|record| record.inactive_since);
     if since.is_none_or(|since| since >= before) {
@@ -114,7 +115,8 @@ pub(in crate::privacy) async fn remove(
 
 /// Returns whether the customer has been erased, now or by an earlier attempt.
 async fn erase(api: &PrivacyService, batch: &Erasure, candidate: &Erasure) -> Result<bool, Status> {
-    let (workspace, before) = (&batch.workspace, batch.inactive_before());
+    let workspace = &batch.workspace;
+    let before = batch.inactive_before();
     let Some((own, pointers)) = candidate.records.split_first() else {
         return Ok(false);
     };

@@ -42,7 +42,8 @@ pub(super) fn describe(
     period: i64,
     response: &mut v1::PreviewRetentionResponse,
 ) {
-    let (view, asked) = (api.catalog.newest(), Span(i64::from(days) * DAY));
+    let view = api.catalog.newest();
+    let asked = Span(i64::from(days) * DAY);
     let longer = (period > asked.0).then(|| {
         format!("history is kept for {} instead, because the deduplication window, a frequency cap or an event stream needs it", Span(period))
     });

@@ -39,7 +39,8 @@ fn seal(
     days: u32,
     started_at: Hex<16>,
 ) -> Hex<16> {
-    let (cluster, at) = (&api.membership.cluster, started_at.0);
+    let cluster = &api.membership.cluster;
+    let at = started_at.0;
     // Nodes of earlier releases know only the period for customers.
     let setting = if setting == CUSTOMERS { "" } else { setting };
     let text = format!("{cluster} {workspace} {days} {at}{setting}");
@@ -89,7 +90,8 @@ pub(super) async fn dry_run(
     request: v1::PreviewRetentionRequest,
     setting: &str,
 ) -> Result<v1::PreviewRetentionResponse, Status> {
-    let (space, days) = (workspace(&request.workspace)?, request.days);
+    let space = workspace(&request.workspace)?;
+    let days = request.days;
     validate(days)?;
     let belongs =
         |token: &Progress| token.seal == seal(api, space, setting, days, token.started_at);
@@ -134,7 +136,8 @@ pub(super) async fn dry_run(
     if progress.shard < api.shards.count() {
         response.next_page_token = progress.encode();
     } else {
-        let (seal, started_at) = (progress.seal, progress.started_at);
+        let seal = progress.seal;
+        let started_at = progress.started_at;
         response.confirmation = Confirmation { seal, started_at }.encode();
     }
     Ok(response)

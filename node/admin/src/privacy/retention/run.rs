@@ -129,7 +129,8 @@ struct Pass<'a> {
 
 impl Pass<'_> {
     async fn complete(mut self) -> Result<(), Status> {
-        let (api, workspace) = (self.api, self.workspace);
+        let api = self.api;
+        let workspace = self.workspace;
         for shard in 0..api.shards.count() {
             let mut request = FindInactive {
                 history_days: 0,
@@ -179,7 +180,9 @@ impl Pass<'_> {
             self.run.postponed += records.len() as u64;
             return Ok(());
         }
-        let (api, workspace, mut each) = (self.api, self.workspace, Vec::new());
+        let api = self.api;
+        let workspace = self.workspace;
+        let mut each = Vec::new();
         for id in records {
             each.push(batch::candidate(api, workspace, id, self.run.inactive_before));
         }

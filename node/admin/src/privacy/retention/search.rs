@@ -59,7 +59,8 @@ pub(in crate::privacy) async fn at_owner(
 ) -> Result<InactiveFound, Status> {
     let (state, view) = (api.catalog.state(), api.catalog.newest());
     reading(move || {
-        let (mut found, mut counts) = (InactiveFound::default(), RetentionCounts::default());
+        let mut found = InactiveFound::default();
+        let mut counts = RetentionCounts::default();
         let until = Instant::now() + SLICE;
         let is_late = || Instant::now() >= until;
         let cutoff = (request.history_days > 0).then(|| {

@@ -44,7 +44,8 @@ pub(super) fn table(plan: &Plan, report: &Attribution) -> Table {
         let paths = cases("total", key).unwrap_or_default();
         cell(Some(conversions as f64), CardUnit::Count, records(Some(paths), condition))
     };
-    let (mut rows, mut keys) = (Vec::new(), Vec::new());
+    let mut rows = Vec::new();
+    let mut keys = Vec::new();
     for (channel, credit) in credits {
         keys.push(Key::Value(channel.clone()));
         let mut condition = credited(Some(channel.as_str()));

@@ -44,7 +44,8 @@ impl<'a> Progress<'a> {
 }
 
 pub(super) fn table(plan: &Plan, report: &Retention) -> Result<Table, String> {
-    let (unit, metric) = (plan.cohort_unit(), plan.card.metric());
+    let unit = plan.cohort_unit();
+    let metric = plan.card.metric();
     let cohorts = report.cohorts.iter().map(|cohort| Progress::new(cohort, metric));
     let cohorts = cohorts.collect::<Result<Vec<_>, _>>()?;
     let periods = cohorts.iter().map(|cohort| cohort.counts.len()).max();
@@ -110,7 +111,8 @@ fn label(plan: &Plan) -> String {
         Some(step) => format!("start ({})", step_title(plan, step)),
         None => "start".to_owned(),
     };
-    let (noun, unit) = (noun(plan), plan.cohort_unit());
+    let noun = noun(plan);
+    let unit = plan.cohort_unit();
     format!("{noun} {counted} in each {unit} after their {start}")
 }
 

@@ -16,7 +16,8 @@ pub(in crate::dashboards) fn combined(
     plan: &Plan,
     terms: impl Iterator<Item = Result<Table, String>>,
 ) -> Result<Table, String> {
-    let (mut rows, mut columns) = (Axis::default(), Axis::default());
+    let mut rows = Axis::default();
+    let mut columns = Axis::default();
     let mut tables = Vec::new();
     for table in terms {
         let table = table?;

@@ -112,7 +112,8 @@ pub(super) fn keys(groups: &[Group]) -> Vec<Key> {
 fn padding(plan: &Plan, grain: Grain, days: &[Date]) -> (Vec<Date>, Vec<Date>) {
     let setting = &plan.setting;
     let today = setting.zone.to_datetime(setting.now).date();
-    let (first, last) = (setting.period.first, setting.period.last);
+    let first = setting.period.first;
+    let last = setting.period.last;
     let end = first.or(last).map(|_| last.unwrap_or(today).min(today));
     let from = |start: Option<Date>, step: i32| {
         std::iter::successors(start, move |day| Some(grain.shift(*day, step)))
@@ -134,7 +135,8 @@ fn padding(plan: &Plan, grain: Grain, days: &[Date]) -> (Vec<Date>, Vec<Date>) {
 pub(super) fn period(plan: &Plan, grain: Grain, day: Date) -> CardHeading {
     let setting = &plan.setting;
     let next = grain.shift(day, 1);
-    let (first, last) = (setting.period.first, setting.period.last);
+    let first = setting.period.first;
+    let last = setting.period.last;
     let is_cut = first.is_some_and(|first| day < first && first < next)
         || last.is_some_and(|last| day <= last && Grain::Day.shift(last, 1) < next);
     let end = setting.until.unwrap_or(setting.now);

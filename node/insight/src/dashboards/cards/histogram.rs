@@ -20,7 +20,9 @@ pub(super) fn table(plan: &Plan, report: &Funnel) -> Result<Table, String> {
         condition
     };
     let of_all = |paths: u64, condition: &Value| share((paths, condition), (times.n, &converted));
-    let (mut rows, mut keys, mut so_far) = (Vec::new(), Vec::new(), 0);
+    let mut rows = Vec::new();
+    let mut keys = Vec::new();
+    let mut so_far = 0;
     for bin in &times.bins {
         so_far += bin.cases;
         let condition = took(bin.from_s, bin.to_s);

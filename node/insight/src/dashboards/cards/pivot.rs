@@ -21,7 +21,8 @@ pub(super) fn table(plan: &Plan, report: &Pivot) -> Result<Table, String> {
         Some(axis) => headings::groups(plan, axis, keys),
         None => Vec::new(),
     };
-    let (rows, columns) = (groups(&card.by, &report.rows), groups(&card.split, &report.columns));
+    let rows = groups(&card.by, &report.rows);
+    let columns = groups(&card.split, &report.columns);
     let row = |group: Option<&Group>| {
         let found = match group {
             Some(group) => group.index.and_then(|at| report.table.get(at)),
@@ -140,7 +141,8 @@ fn measure(plan: &Plan, found: Option<&PivotCell>, groups: [Option<&Group>; 2]) 
 
 /// Warns about the paths that a sum or mean leaves out. If it adds up events, the report counts those itself.
 fn without_amounts(plan: &Plan, report: &Pivot) -> Option<String> {
-    let (variable, overall) = (plan.card.variable.as_ref()?, report.all.all.as_ref()?);
+    let variable = plan.card.variable.as_ref()?;
+    let overall = report.all.all.as_ref()?;
     let paths = overall.cases;
     let valued = overall.value.as_ref().map_or(0, |amounts| amounts.n);
     (valued < paths && report.amount_rule == Some(AmountRule::Path)).then(|| {
@@ -155,7 +157,8 @@ fn without_amounts(plan: &Plan, report: &Pivot) -> Option<String> {
 /// Warns that a condition on events drops whole paths. If only purchases have a currency, selecting one leaves only buyers,
 /// all of whom have converted.
 fn narrowed(plan: &Plan) -> Option<String> {
-    let (card, metric) = (&plan.card, plan.card.metric());
+    let card = &plan.card;
+    let metric = plan.card.metric();
     if matches!(metric, Metric::Events | Metric::Sum | Metric::Mean) || !card.activities.is_empty()
     {
         return None;

@@ -87,10 +87,12 @@ fn matched(
         let is_group = |key: &Key| !key.is_remainder() && !matches!(key, Key::Period(..));
         axis.merge(earlier.0.iter().filter(|(key, _)| is_group(key)).cloned());
     }
-    let (in_current, in_earlier) = (current.finder(), earlier.finder());
+    let in_current = current.finder();
+    let in_earlier = earlier.finder();
     let mut matches = Vec::new();
     for (key, heading) in &mut axis.0 {
-        let (mut is_partial, mut is_unequal) = (false, false);
+        let mut is_partial = false;
+        let mut is_unequal = false;
         let earlier = match *key {
             Key::Period(grain, day) => match comparison.counterpart(grain, day) {
                 Some(start) => {

@@ -15,7 +15,8 @@ const CUT_OFF: &str = "events outside the period are ignored, so this card and i
 pub(super) fn add(table: &mut Table, plan: &Plan, reported: Vec<WarningRow>) {
     let mut cells = table.cells.iter().flatten();
     let is_empty = cells.all(|cell| cell.records.is_none() && cell.base.is_none());
-    let (card, filters) = (&mut table.card, &plan.setting.filters);
+    let card = &mut table.card;
+    let filters = &plan.setting.filters;
     for warning in reported {
         let is_about = |name: &str| warning.name.as_deref() == Some(name);
         // Names that the user did not write are not typos, even if the log does not have them yet.

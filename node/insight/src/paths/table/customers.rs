@@ -133,7 +133,8 @@ impl<'a> Customers<'a> {
 
     pub fn iter(&self) -> impl Iterator<Item = Customer<'a, '_>> {
         let groups = self.order.chunk_by(|a, b| a.0 == b.0);
-        let (mut next, mut fetched) = (0, 0);
+        let mut next = 0;
+        let mut fetched = 0;
         groups.map(move |order| {
             if next >= fetched {
                 self.fetch(next);

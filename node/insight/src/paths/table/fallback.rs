@@ -124,9 +124,11 @@ fn newest(trace: &v1::CustomerTrace) -> Vec<u8> {
 
 fn signal_rows(trace: &v1::CustomerTrace, rows: &mut Vec<u8>) {
     let mut changes = trace.changes.iter().peekable();
-    let (mut earlier, mut moment) = (newest(trace), (i64::MIN, 0));
+    let mut earlier = newest(trace);
+    let mut moment = (i64::MIN, 0);
     for step in steps(&trace.trace) {
-        let (name, time) = (step.activity, step.time);
+        let name = step.activity;
+        let time = step.time;
         moment = (time, if moment.0 == time { moment.1 + 1 } else { 1 });
         earlier
             .extend(values(std::iter::from_fn(|| changes.next_if(|c| (c.time, c.rank) < moment))));
@@ -164,7 +166,8 @@ fn execution_rows(
     let during = since..=trace.ended_at.unwrap_or(i64::MAX);
     let mut changes = changes.iter().filter(|c| during.contains(&c.time)).peekable();
     for step in steps(&trace.trace) {
-        let (name, time) = (step.activity, step.time);
+        let name = step.activity;
+        let time = step.time;
         if names.get((name as usize).wrapping_sub(1)).is_some_and(|name| name.starts_with('(')) {
             Row::Detail { name, time }.write(rows);
             continue;

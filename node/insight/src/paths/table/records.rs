@@ -124,7 +124,8 @@ impl Records {
     }
 
     fn index(&mut self, hash: u64, record: &mut Record) {
-        let (mut has_mappings, mut keys) = (false, 0);
+        let mut has_mappings = false;
+        let mut keys = 0;
         for row in record.rows() {
             has_mappings |= matches!(row, Row::Mapped { .. });
             keys += usize::from(matches!(row, Row::Customer { .. }));

@@ -107,7 +107,8 @@ pub(super) fn write_assigned(
     let (Some(column), Ok(assigned)) = (column, writer.log.activity(ASSIGNED)) else {
         return;
     };
-    let (names, mut signals) = (writer.names, Vec::new());
+    let names = writer.names;
+    let mut signals = Vec::new();
     let mark = format!("{journey} {split}");
     for customer in customers.iter() {
         let counted = customer.members().flat_map(|member| {
@@ -199,7 +200,8 @@ impl<'a> Naming<'a> {
         values: Values<'_>,
     ) -> Option<(Cow<'k, str>, Option<i64>)> {
         let text = |index: Option<usize>| {
-            let (index, mut values) = (index?, values);
+            let index = index?;
+            let mut values = values;
             values.find_map(|(column, text)| (column == index).then_some(text))
         };
         let transition = text(self.transition).unwrap_or_default();

@@ -30,7 +30,9 @@ pub(super) fn renames(records: &Records, source: &Stages) -> Renames {
     }
     // A stage may have been renamed several times, and different executions may have taken different steps.
     let resolve = |from: usize| {
-        let (mut pending, mut seen, mut ends) = (vec![from], BTreeSet::new(), Vec::new());
+        let mut pending = vec![from];
+        let mut seen = BTreeSet::new();
+        let mut ends = Vec::new();
         while let Some(name) = pending.pop() {
             if seen.insert(name) {
                 match targets.get(&name) {
@@ -153,7 +155,8 @@ fn visits(writer: &mut Writer<'_>, pieces: &[Piece<'_>], with_details: bool) {
     // Details come after all visits of their time.
     let mut details: VecDeque<Step> = VecDeque::new();
     // The time of the last visit, and its index among the events.
-    let (mut latest, mut current) = (i64::MIN, None);
+    let mut latest = i64::MIN;
+    let mut current = None;
     for piece in pieces {
         let step = |writer: &mut Writer<'_>, name, time| {
             let activity = writer.activity(piece.member.name(name))?;

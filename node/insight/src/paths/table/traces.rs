@@ -33,7 +33,8 @@ pub(in crate::paths) fn traces(
     let mut needs = wanted.needs();
     needs.stages = !request.journey.is_empty();
     let mut shard = read(&needs.to_wire())?;
-    let (page, names) = (shard.table.take().unwrap_or_default(), std::mem::take(&mut shard.types));
+    let page = shard.table.take().unwrap_or_default();
+    let names = std::mem::take(&mut shard.types);
     let mut converter = Converter {
         request,
         names: &names,
@@ -85,9 +86,12 @@ impl<'a> Converter<'a> {
             path: 1,
             ..Default::default()
         };
-        let (request, mut has_signals) = (self.request, false);
-        let (mut signals, mut steps, mut linked, mut path) =
-            (blank.clone(), Vec::<Step>::new(), Vec::new(), 0);
+        let request = self.request;
+        let mut has_signals = false;
+        let mut signals = blank.clone();
+        let mut steps = Vec::<Step>::new();
+        let mut linked = Vec::new();
+        let mut path = 0;
         while let Some(row) = rows.next() {
             match row {
                 Row::Linked(other) => linked.push(other),
@@ -141,7 +145,9 @@ impl<'a> Converter<'a> {
     }
 
     fn execution(&mut self, mut trace: v1::CustomerTrace, rows: Rows<'_>) {
-        let (mut visits, mut details, mut moved_at) = (Vec::<Step>::new(), Vec::new(), None);
+        let mut visits = Vec::<Step>::new();
+        let mut details = Vec::new();
+        let mut moved_at = None;
         for row in rows {
             match row {
                 Row::Visit { name, time, .. } => {

@@ -43,7 +43,8 @@ async fn entries(
     call: &CallContext,
     sent: &v1::Signal,
 ) -> Result<Vec<(String, Identifier)>, Status> {
-    let (space, view) = (&intake.hook.workspace, intake.api.catalog.newest());
+    let space = &intake.hook.workspace;
+    let view = intake.api.catalog.newest();
     let Ok(mut signal) = signal_from(sent.clone()).map(|checked| checked.signal) else {
         return Ok(Vec::new());
     };
@@ -55,7 +56,8 @@ async fn entries(
     else {
         return Ok(Vec::new());
     };
-    let (catalog, key) = (view.workspace_or_empty(space), &customer.key);
+    let catalog = view.workspace_or_empty(space);
+    let key = &customer.key;
     let record = resolve(&intake.api, call, space, key).await?.map(Arc::new);
     let parts = plan(catalog, record.as_ref(), key, &signal, clock::wall()).parts;
     let entries = parts.into_iter().filter_map(|part| match part {

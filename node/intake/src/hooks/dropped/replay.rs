@@ -60,15 +60,19 @@ pub(in crate::hooks) async fn replay(
     call: &CallContext,
     request: &v1::ReplayHookEventsRequest,
 ) -> Result<v1::ReplayHookEventsResponse, Status> {
-    let (space, by) = (workspace(&request.workspace)?, actor(&request.actor)?);
+    let space = workspace(&request.workspace)?;
+    let by = actor(&request.actor)?;
     let committed = api.catalog.await_committed(call.until).await;
     committed.map_err(not_changed)?;
     let (_, hook) = api.found(space, &request.name)?;
     let settings = definition(&hook);
     let mut intake = Intake::new(api.clone(), hook, settings);
-    let (mut response, mut change) = (v1::ReplayHookEventsResponse::default(), intake.change());
+    let mut response = v1::ReplayHookEventsResponse::default();
+    let mut change = intake.change();
     let stop_at = Instant::now() + call.left() / 3;
-    let (mut after, mut entries, mut bytes) = (request.after, 0, 0);
+    let mut after = request.after;
+    let mut entries = 0;
+    let mut bytes = 0;
     // A dry run collects its signals instead of sending them.
     let mut unsent = request.dry_run.then(Vec::new);
     // Each entry is read just before it is replayed, because an erasure may delete it at any time.
@@ -199,8 +203,10 @@ async fn map(intake: &Intake, kept: &KeptRequest) -> Result<Items, Refusal> {
         headers: kept.headers.clone(),
         body: kept.body.to_vec(),
     };
-    let (api, hook) = (intake.api.clone(), intake.hook.clone());
-    let (settings, id) = (intake.settings.clone(), kept.id.clone());
+    let api = intake.api.clone();
+    let hook = intake.hook.clone();
+    let settings = intake.settings.clone();
+    let id = kept.id.clone();
     decode(&intake.api, move || {
         let document = &settings.document;
         if document.is_empty() {

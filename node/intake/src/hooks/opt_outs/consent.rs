@@ -90,7 +90,8 @@ impl Recorder<'_> {
                 }
             };
             if is_needed {
-                let (key, none) = (std::slice::from_ref(key), json!({}));
+                let key = std::slice::from_ref(key);
+                let none = json!({});
                 self.signal(key, SUBSCRIBED_SIGNAL, Some(time), &none, &none).await?;
             }
         }

@@ -183,7 +183,8 @@ impl Recorder<'_> {
         let space = &self.hook.workspace;
         let identity = self.api.catalog.newest().identity(space).cloned();
         let customers = CustomersService::from(self.api.clone());
-        let (mut addresses, mut found) = (Vec::new(), Vec::new());
+        let mut addresses = Vec::new();
+        let mut found = Vec::new();
         let erasures = self.searched.erasures(space);
         for given in &opt_out.identifiers {
             let Ok(stored) = Identifier::new(&given.name, &given.value) else {

@@ -51,7 +51,8 @@ impl Drop for Unrecorded<'_> {
         if self.opt_outs.is_empty() {
             return;
         }
-        let (workspace, hook) = (self.hook.workspace.clone(), self.hook.name.clone());
+        let workspace = self.hook.workspace.clone();
+        let hook = self.hook.name.clone();
         let mut waiting = self.backlog.0.lock();
         if waiting.bytes >= BACKLOG_BYTES {
             tracing::error!(

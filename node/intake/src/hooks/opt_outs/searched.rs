@@ -87,7 +87,8 @@ pub struct Searched(Mutex<Generations>);
 impl Searched {
     /// Remembers an opt-out, unless an earlier attempt has done so.
     pub(in crate::hooks) fn insert(&self, hook: &CatalogHook, opt_out: &OptOut) {
-        let (key, mut all) = (key(hook, opt_out), self.0.lock());
+        let key = key(hook, opt_out);
+        let mut all = self.0.lock();
         if all.get(&key).is_none() {
             let time = opt_out.time;
             all.put(key, Entry { time, found: None, is_reported: false });
@@ -111,7 +112,8 @@ impl Searched {
     }
 
     pub(in crate::hooks) fn set_reported(&self, hook: &CatalogHook, opt_out: &OptOut) {
-        let (key, mut all) = (key(hook, opt_out), self.0.lock());
+        let key = key(hook, opt_out);
+        let mut all = self.0.lock();
         if let Some(entry) = all.both.iter_mut().find_map(|one| one.get_mut(&key)) {
             entry.is_reported = true;
         }
@@ -163,9 +165,12 @@ mod tests {
 
     #[test]
     fn a_late_result_outlives_neither_an_erasure_nor_an_acknowledgement() {
-        let (searched, hook) = (Searched::default(), &CatalogHook::default());
+        let searched = Searched::default();
+        let hook = &CatalogHook::default();
         let at = |time| OptOut { time: Some(time), ..OptOut::default() };
-        let (first, retry, found) = (&at(1), &at(2), vec![Identifier::default()]);
+        let first = &at(1);
+        let retry = &at(2);
+        let found = vec![Identifier::default()];
         let finish = |erasures| searched.finish(key(hook, first), erasures, found.clone());
         searched.insert(hook, first);
         searched.insert(hook, retry);

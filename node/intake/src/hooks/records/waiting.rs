@@ -42,7 +42,8 @@ pub(in crate::hooks) async fn deliver_waiting(api: HooksService) {
 /// The events that can be delivered, and whether anything has expired.
 fn find_due(api: &HooksService) -> (Vec<(Intake, Vec<Routed>)>, bool) {
     let state = api.catalog.state();
-    let (mut due, now) = (Vec::new(), clock::wall().0);
+    let mut due = Vec::new();
+    let now = clock::wall().0;
     for (workspace, name, data) in state.hook_data.all() {
         // A deleted workspace may still be restored.
         if state.workspaces.get(workspace).is_some_and(is_closed) {
@@ -65,7 +66,8 @@ fn find_due(api: &HooksService) -> (Vec<(Intake, Vec<Routed>)>, bool) {
 /// Returns whether all of the events have left the waiting list.
 async fn deliver(intake: Intake, events: Vec<Routed>) -> bool {
     let results = intake.send_routed(&events, &[]).await;
-    let (mut change, mut counts) = (intake.change(), Counts::new());
+    let mut change = intake.change();
+    let mut counts = Counts::new();
     let all = events.len();
     for ((mut event, _), result) in events.into_iter().zip(results) {
         if matches!(result.outcome, Outcome::Deferred | Outcome::Waiting) {
@@ -78,7 +80,8 @@ async fn deliver(intake: Intake, events: Vec<Routed>) -> bool {
             change.drop.push(event);
         }
     }
-    let (api, removed) = (&intake.api, change.remove.len());
+    let api = &intake.api;
+    let removed = change.remove.len();
     if removed == 0 || !commit(api, change).await {
         return false;
     }

@@ -88,10 +88,12 @@ pub async fn prepare(
 
     let is_same_host = origin(&endpoint.url) == origin(&stored.url);
     let is_same_auth = definition.auth.as_ref() == before.and_then(|d| d.auth.as_ref());
-    let (env, file) = (&endpoint.secret_env, &mut endpoint.secret_file);
+    let env = &endpoint.secret_env;
+    let file = &mut endpoint.secret_file;
     let kept = is_same_host && *env == stored.secret_env && *file == stored.secret_file;
     secrets::authorize(api, call, Some(space), "endpoint.secret_file", env, file, kept)?;
-    let (reader, mut warnings) = (api.catalog.secrets(space), Vec::new());
+    let reader = api.catalog.secrets(space);
+    let mut warnings = Vec::new();
     for one in &mut endpoint.credentials {
         let kept = is_same_host && is_same_auth && stored.credentials.contains(one);
         let field = format!("endpoint.credentials.{}", one.name);

@@ -94,7 +94,8 @@ impl EndpointsService {
         _: CallContext,
         request: v1::TryEndpointRequest,
     ) -> Result<v1::TryEndpointResponse, Status> {
-        let (space, view) = (workspace(&request.workspace)?, self.api.catalog.newest());
+        let space = workspace(&request.workspace)?;
+        let view = self.api.catalog.newest();
         let endpoint = find(&view, space, &request.endpoint)?;
         Ok(v1::TryEndpointResponse {
             warnings: Vec::from_iter(self.obstacle(&view, space, endpoint)),
@@ -107,7 +108,8 @@ impl EndpointsService {
         call: CallContext,
         request: v1::TryEndpointRequest,
     ) -> Result<v1::TryEndpointResponse, Status> {
-        let (space, view) = (workspace(&request.workspace)?, self.api.catalog.newest());
+        let space = workspace(&request.workspace)?;
+        let view = self.api.catalog.newest();
         let endpoint = find(&view, space, &request.endpoint)?;
         let trial = self.trial(space, endpoint, &request)?;
         let turn = self.turns.try_acquire();

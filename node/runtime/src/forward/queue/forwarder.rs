@@ -391,7 +391,8 @@ impl Forwarder {
                 continue;
             }
             let responder = Responder::stream(item.number, self.replies.clone());
-            let (who, input) = (CustomerKey::clone(customer), item.input.clone());
+            let who = CustomerKey::clone(customer);
+            let input = item.input.clone();
             let handed =
                 submit_here(&self.queue.shards, &self.queue.disk_full, who, input, responder);
             let Err(Undelivered { responder, reply, .. }) = handed else {

@@ -18,7 +18,8 @@ fn only_who_is_in_the_lines_is_waited_for() {
         let value = value.to_owned();
         CustomerKey::new("default", Identifier { name, value })
     };
-    let (first, other) = (key("first"), key("other"));
+    let first = key("first");
+    let other = key("other");
     assert!(!queue.waits_of(first.hash));
     let back = Undelivered {
         customer: first.clone(),

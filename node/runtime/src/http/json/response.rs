@@ -28,7 +28,8 @@ struct Message<'a>(&'a DynamicMessage);
 impl Serialize for Message<'_> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         use prost_reflect::ReflectMessage as _;
-        let (message, schema) = (self.0, self.0.descriptor());
+        let message = self.0;
+        let schema = self.0.descriptor();
         // Zeros and empty lists are written, so that a reader never has to know the defaults.
         let mut fields =
             schema.fields().filter(|field| !field.supports_presence() || message.has_field(field));

@@ -17,7 +17,8 @@ fn a_folder_is_admitted_exactly_if_it_has_all_that_a_peer_has_seen() {
     let mut verdicts = [0; 2];
     for seed in 0..300 {
         let mut dice = Dice::new(seed);
-        let (mut folder, mut copies) = (Folder::default(), vec![Folder::default()]);
+        let mut folder = Folder::default();
+        let mut copies = vec![Folder::default()];
         let mut seen: Option<(Start, u64)> = None;
         for _ in 0..100 {
             if dice.once_in(8) {
@@ -36,7 +37,8 @@ fn a_folder_is_admitted_exactly_if_it_has_all_that_a_peer_has_seen() {
                 }
             }
             for beats in 0..=dice.below(3) {
-                let (running, write) = (folder.starts.last_mut().expect("it runs"), dice.roll());
+                let running = folder.starts.last_mut().expect("it runs");
+                let write = dice.roll();
                 running.beats = beats;
                 if peer_runs {
                     seen = Some((running.clone(), write));

@@ -80,7 +80,8 @@ pub(super) fn to_remove(
     let has_room = cluster.present().filter(serves).count() >= replicas;
     let names = cluster.names();
     let reason = |node: &CatalogNode| {
-        let (id, is_overdue) = (node.id, *away.get(&node.id)?);
+        let id = node.id;
+        let is_overdue = *away.get(&node.id)?;
         let is_used = holds_replicas(cluster, id);
         let label = names.node(id);
         if is_used && !has_room {

@@ -15,7 +15,8 @@ fn a_node_whose_replacement_was_cancelled_is_left_alone_until_it_is_reached_agai
         ..Default::default()
     };
     let mut cluster = ClusterState { change: Some(change("a")), ..Default::default() };
-    let (away, none) = (BTreeSet::from([3]), BTreeSet::new());
+    let away = BTreeSet::from([3]);
+    let none = BTreeSet::new();
     let mut spared = Spared::default();
     for (away, expected) in [(&away, true), (&away, true), (&none, false), (&away, false)] {
         spared.look(&cluster, away);
@@ -46,7 +47,9 @@ fn cluster_of(nodes: u64) -> ClusterState {
 
 #[test]
 fn returning_nodes_get_as_long_as_the_outage_lasted_up_to_the_usual_delay() {
-    let (cluster, start, mut grace) = (cluster_of(5), Instant::now(), Grace::default());
+    let cluster = cluster_of(5);
+    let start = Instant::now();
+    let mut grace = Grace::default();
     for (second, away, waits) in [
         (0, vec![1, 5], false),
         (10, vec![4, 5], true),
@@ -57,7 +60,8 @@ fn returning_nodes_get_as_long_as_the_outage_lasted_up_to_the_usual_delay() {
         (2_005, vec![5], true),
         (2_010, vec![5], false),
     ] {
-        let (away, now) = (BTreeSet::from_iter(away), start + Duration::from_secs(second));
+        let away = BTreeSet::from_iter(away);
+        let now = start + Duration::from_secs(second);
         assert_eq!(
             grace.applies(&cluster, &away, Duration::from_secs(300), now),
             waits,
@@ -73,7 +77,8 @@ fn nodes_on_one_machine_can_swap_ports() {
         cluster.nodes.get_mut(&id).expect("a node").name = "machine".into();
     }
     cluster.nodes.get_mut(&4).expect("a node").peer = "pod-1:7412".into();
-    let (reachable, away) = ((2..=5).collect(), BTreeMap::from([(1, false)]));
+    let reachable = (2..=5).collect();
+    let away = BTreeMap::from([(1, false)]);
     assert!(to_remove(&cluster, &reachable, &away).is_empty());
 }
 

@@ -88,7 +88,8 @@ fn what_cannot_be_wished_is_refused_with_what_to_do() {
 fn one_that_runs_and_holds_replicas_is_removed_only_by_force() {
     use v1::NodeState::Active;
     let four = cluster(&[Active; 4], &[&[1, 2, 3], &[2, 3, 1]]);
-    let (none, voters) = (BTreeMap::new(), BTreeSet::from([1]));
+    let none = BTreeMap::new();
+    let voters = BTreeSet::from([1]);
     let away = BTreeMap::from([(2, "no answer".to_owned())]);
     let unused = |node| [wish(Kind::RemoveUnused(node))];
     let refused = plan(&four, &unused(2), &none, &voters).err();
@@ -131,7 +132,8 @@ fn a_node_that_is_removed_is_left_first_and_one_that_is_gone_at_once() {
 #[test]
 fn fewer_replicas_than_three_are_noted() {
     use v1::NodeState::Active;
-    let (none, voters) = (BTreeMap::new(), BTreeSet::from([1, 2, 3]));
+    let none = BTreeMap::new();
+    let voters = BTreeSet::from([1, 2, 3]);
     for (nodes, remove, expected) in [
         (4, 4, None),
         (3, 3, Some("2 replicas instead of 3")),

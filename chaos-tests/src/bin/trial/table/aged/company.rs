@@ -49,7 +49,9 @@ impl Step {
     }
 
     fn data(&self, now: Timestamp) -> String {
-        let (draw, product, price) = (self.draw, self.draw % 997, self.price());
+        let draw = self.draw;
+        let product = self.draw % 997;
+        let price = self.price();
         let channel = ["Search", "Social", "Portal", "Referral"][draw % 4];
         let device = ["phone", "laptop", "tablet"][draw % 3];
         let url = format!("https://www.example.com/catalogue/{product}");
@@ -107,7 +109,8 @@ pub(super) fn address(customer: u64) -> String {
 /// A customer's past, oldest first. It has at least one step, and about four on average.
 fn past(customer: u64) -> Vec<Step> {
     let mut rng = StdRng::seed_from_u64(customer);
-    let (mut seconds_ago, mut steps) = (rng.random_range(DAY..180 * DAY), Vec::new());
+    let mut seconds_ago = rng.random_range(DAY..180 * DAY);
+    let mut steps = Vec::new();
     for funnel in FUNNELS {
         for &(kind, chance, within) in funnel {
             seconds_ago -= rng.random_range(1..within);
@@ -142,7 +145,8 @@ pub(super) fn history(customers: u64) -> impl Iterator<Item = Result<Signal>> {
 
 /// Endless live signals for random customers, and for a few new ones.
 pub(super) fn traffic(customers: u64) -> impl Iterator<Item = Result<Signal>> {
-    let (mut rng, now) = (StdRng::seed_from_u64(customers), Timestamp::now());
+    let mut rng = StdRng::seed_from_u64(customers);
+    let now = Timestamp::now();
     (customers..).map(move |newcomer| {
         let known = rng.random_range(0..customers);
         let (customer, kind) = match rng.random_range(0..100) {

@@ -100,7 +100,8 @@ async fn load(
     queries: &[(&str, Value)],
     figures: &mut Figures,
 ) -> Result<Vec<Value>> {
-    let (before, start) = (cpu(server.process())?, Instant::now());
+    let before = cpu(server.process())?;
+    let start = Instant::now();
     let all = queries.iter().map(|(method, request)| pages(server, method, request.clone()));
     let pages = try_join_all(all).await?;
     figures.add(&format!("{what}: ms"), start.elapsed().as_secs_f64() * 1e3);
@@ -112,7 +113,8 @@ async fn load(
 async fn pages(server: &Server, method: &str, mut request: Value) -> Result<Vec<Value>> {
     let url = format!("http://{}/api/v1/{method}?timeout=50", server.http_address());
     let headers = [("content-type", "application/json")];
-    let (start, mut pages) = (Instant::now(), Vec::new());
+    let start = Instant::now();
+    let mut pages = Vec::new();
     while start.elapsed() < WITHIN {
         let response = http::post(&url, &headers, &request.to_string()).await?;
         let page: Value = match response.status {

@@ -161,7 +161,8 @@ impl World {
 
     /// Makes recipient `n` click the email's link if `clicks` is set, and unsubscribe otherwise.
     pub async fn react(&self, n: usize, clicks: bool) -> Result<()> {
-        let (mails, site) = (self.shop.relay.got(), self.shop.server.http_address());
+        let mails = self.shop.relay.got();
+        let site = self.shop.server.http_address();
         let mail = mails.iter().find(|mail| mail.to == address(n)).context("an email")?;
         if clicks {
             let html = mail.part("text/html");

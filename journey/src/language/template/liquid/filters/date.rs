@@ -36,7 +36,8 @@ pub(super) fn date(a: &Arguments<'_>) -> Filtered {
         None => a.base.zone_for(a.scope.customer),
     };
     let format = a.text(0);
-    let (value, locale) = (&a.input.value, Locale::of(a));
+    let value = &a.input.value;
+    let locale = Locale::of(a);
     let format = expand(&format, locale)?;
     if format.is_empty() {
         return Ok(value.clone());

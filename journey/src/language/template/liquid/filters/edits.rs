@@ -70,7 +70,8 @@ fn argument(a: &Arguments<'_>, at: usize) -> Fragment {
 /// The replacements that a filter makes in its input, in order; `None` if they cannot be
 /// determined.
 fn edits(filter: &str, a: &Arguments<'_>, result: &str) -> Option<Vec<Edit>> {
-    let (text, old) = (a.input.text(), a.text(0));
+    let text = a.input.text();
+    let old = a.text(0);
     let written = |text: &str| Fragment::Text(text.to_owned());
     let replace = |(at, _): (usize, &str)| (at..at + old.len(), argument(a, 1));
     let edits: Vec<Edit> = match filter {
@@ -120,9 +121,11 @@ fn edits(filter: &str, a: &Arguments<'_>, result: &str) -> Option<Vec<Edit>> {
 }
 
 fn splice(parts: Vec<Fragment>, edits: Vec<Edit>) -> Vec<Fragment> {
-    let (mut spliced, mut edits) = (Vec::new(), edits.into_iter().peekable());
+    let mut spliced = Vec::new();
+    let mut edits = edits.into_iter().peekable();
     // Offsets in the whole text: where the part starts, and how far the text has been copied or replaced.
-    let (mut start, mut done) = (0, 0);
+    let mut start = 0;
+    let mut done = 0;
     for mut part in parts {
         let text = part.text().to_owned();
         let end = start + text.len();

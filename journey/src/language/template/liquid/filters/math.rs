@@ -100,7 +100,8 @@ fn from_decimal((digits, scale): Decimal) -> Option<f64> {
 
 /// The digits of two numbers at a common scale.
 fn align(a: &Value, b: &Value) -> Option<(i128, i128, u32)> {
-    let (a, b) = (decimal(a)?, decimal(b)?);
+    let a = decimal(a)?;
+    let b = decimal(b)?;
     let scale = a.1.max(b.1);
     let widen = |(digits, own): Decimal| digits.checked_mul(10_i128.checked_pow(scale - own)?);
     Some((widen(a)?, widen(b)?, scale))
@@ -121,7 +122,8 @@ fn compute(
     exact: fn(i128, i128, u32) -> Option<Decimal>,
     approximate: fn(f64, f64) -> f64,
 ) -> Filtered {
-    let (a, b) = (number(a)?, number(b)?);
+    let a = number(a)?;
+    let b = number(b)?;
     let result = align(&a, &b).and_then(|(a, b, scale)| exact(a, b, scale));
     match (&a, &b) {
         (Value::Int(_), Value::Int(_)) => integer(result.map(|(digits, _)| digits)),
@@ -145,7 +147,8 @@ fn modulo(a: i128, b: i128) -> Option<i128> {
 }
 
 fn divide(arguments: &Arguments<'_>) -> Filtered {
-    let (a, b) = (number(&arguments.input.value)?, divisor(arguments.value(0))?);
+    let a = number(&arguments.input.value)?;
+    let b = divisor(arguments.value(0))?;
     match (align(&a, &b), &a, &b) {
         (Some((a, b, _)), Value::Int(_), Value::Int(_)) => {
             integer(modulo(a, b).map(|rest| (a - rest) / b))
@@ -178,6 +181,7 @@ pub(super) fn round(number: &Value, places: i32) -> Filtered {
 }
 
 fn bound(a: &Arguments<'_>, beyond: Ordering) -> Filtered {
-    let (input, limit) = (number(&a.input.value)?, number(a.value(0))?);
+    let input = number(&a.input.value)?;
+    let limit = number(a.value(0))?;
     Ok(if values::order(&input, &limit) == Some(beyond) { limit } else { input })
 }

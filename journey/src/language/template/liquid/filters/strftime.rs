@@ -92,7 +92,8 @@ fn numeric(time: &Zoned, code: char) -> Option<(i64, usize, char)> {
 fn textual(time: &Zoned, code: char, locale: Locale, has_day: bool) -> Result<String, String> {
     let name =
         |names: &[&str], at: i8| names.get(at as usize).map_or("", |name| name.trim()).to_owned();
-    let (month, weekday) = (time.month() - 1, time.weekday().to_sunday_zero_offset());
+    let month = time.month() - 1;
+    let weekday = time.weekday().to_sunday_zero_offset();
     let half = || {
         let own = Some(name(locale.day_halves(), time.hour() / 12)).filter(|own| !own.is_empty());
         own.unwrap_or_else(|| name(&["AM", "PM"], time.hour() / 12))

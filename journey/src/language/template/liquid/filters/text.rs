@@ -98,7 +98,9 @@ pub(super) fn check_replacement(text: &str) -> Result<(), String> {
 }
 
 fn replace(a: &Arguments<'_>) -> Filtered {
-    let (text, old, new) = (a.input.text(), a.text(0), a.text(1));
+    let text = a.input.text();
+    let old = a.text(0);
+    let new = a.text(1);
     check_size(text.matches(&*old).count().saturating_mul(new.len()))?;
     string(text.replace(&*old, &new))
 }
@@ -132,7 +134,8 @@ fn split(a: &Arguments<'_>) -> Filtered {
 }
 
 fn truncate(text: &str, a: &Arguments<'_>) -> Filtered {
-    let (length, ending) = (a.integer_or(0, 50)?, a.text_or(1, "..."));
+    let length = a.integer_or(0, 50)?;
+    let ending = a.text_or(1, "...");
     if text.chars().count() as i64 <= length {
         return string(text);
     }
@@ -180,7 +183,9 @@ fn to_base64(text: &str) -> String {
 }
 
 fn from_base64(text: &str) -> Filtered {
-    let (mut bytes, mut bits, mut count) = (Vec::new(), 0_u32, 0);
+    let mut bytes = Vec::new();
+    let mut bits = 0_u32;
+    let mut count = 0;
     for digit in text.trim_end_matches('=').bytes() {
         bits = (bits << 6)
             | u32::from(match digit {
