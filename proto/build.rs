@@ -91,8 +91,9 @@ fn rpc_types(set: &FileDescriptorSet) -> Result<String, std::fmt::Error> {
 
 /// The full names of the public requests, each with a leading dot.
 fn requests(set: &FileDescriptorSet) -> BTreeSet<&str> {
-    let public = set.file.iter().filter(|f| f.package() == "sojourn.v1");
-    public
+    set.file
+        .iter()
+        .filter(|f| f.package() == "sojourn.v1")
         .flat_map(|file| &file.service)
         .flat_map(|service| &service.method)
         .map(|method| method.input_type())
@@ -101,8 +102,10 @@ fn requests(set: &FileDescriptorSet) -> BTreeSet<&str> {
 
 /// Implements `Scoped` for every public request, for `src/scope.rs`.
 fn scopes(set: &FileDescriptorSet) -> Result<String, std::fmt::Error> {
-    let public = set.file.iter().filter(|f| f.package() == "sojourn.v1");
-    let messages: BTreeMap<_, _> = public
+    let messages: BTreeMap<_, _> = set
+        .file
+        .iter()
+        .filter(|f| f.package() == "sojourn.v1")
         .flat_map(|file| &file.message_type)
         .map(|message| (format!(".sojourn.v1.{}", message.name()), message))
         .collect();
@@ -138,8 +141,11 @@ fn field_path(
     wanted: &str,
     borrow: &str,
 ) -> Option<String> {
-    let fields = messages.get(message)?.field.iter();
-    let fields = fields.filter(|f| f.label() != Label::Repeated && f.oneof_index.is_none());
+    let fields = messages
+        .get(message)?
+        .field
+        .iter()
+        .filter(|f| f.label() != Label::Repeated && f.oneof_index.is_none());
     let mut own = fields.clone().filter(|f| f.r#type() == Type::String);
     if own.any(|field| field.name() == wanted) {
         return Some(wanted.to_owned());

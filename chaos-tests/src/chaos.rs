@@ -178,11 +178,14 @@ async fn check_recovery(
     let history = clients.finish().await?;
     let Nemesis { mut cluster, mut findings, injected, watch, auditor, .. } = nemesis;
     let mut find = |about, text: String| findings.push(Finding { about, text });
-    let readers = cluster.running().into_iter().map(|p| {
-        let client = cluster.node(p).client()?;
-        anyhow::Ok(client.with_deadline(PATIENT))
-    });
-    let readers: Vec<Client> = readers.collect::<Result<_>>()?;
+    let readers: Vec<Client> = cluster
+        .running()
+        .into_iter()
+        .map(|p| {
+            let client = cluster.node(p).client()?;
+            anyhow::Ok(client.with_deadline(PATIENT))
+        })
+        .collect::<Result<_>>()?;
     if let Err(error) = cluster.verify().await {
         let text = brief(&error);
         find(about(&text), format!("after the faults: {text}"));

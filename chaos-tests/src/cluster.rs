@@ -138,8 +138,10 @@ impl Cluster {
 
     /// The index of the node with this ID.
     pub fn place_of(&self, id: u64) -> Result<usize> {
-        let place = self.nodes.iter().position(|n| n.node() == id);
-        place.with_context(|| format!("no process is node {id}"))
+        self.nodes
+            .iter()
+            .position(|n| n.node() == id)
+            .with_context(|| format!("no process is node {id}"))
     }
 
     /// Fails unless the cluster was started by [`Cluster::with_links`].
@@ -212,8 +214,9 @@ impl Cluster {
 
     /// The advertised peer addresses of the running nodes.
     fn seeds_for_nodes(&self) -> Vec<String> {
-        let running = self.nodes.iter().filter(|n| n.runs() && n.addresses().peer.port() != 0);
-        running
+        self.nodes
+            .iter()
+            .filter(|n| n.runs() && n.addresses().peer.port() != 0)
             .map(|n| {
                 let mut peer = n.addresses().peer;
                 if self.links.is_some() {

@@ -83,11 +83,14 @@ impl Log {
 
     /// Returns the rows sorted by time. Ties keep their order.
     pub fn by_time(&self) -> Result<Log> {
-        let timed = self.rows.iter().map(|row| {
-            let time: jiff::Timestamp = row.time.parse()?;
-            Ok((time, row.clone()))
-        });
-        let mut timed = timed.collect::<Result<Vec<_>>>()?;
+        let mut timed = self
+            .rows
+            .iter()
+            .map(|row| {
+                let time: jiff::Timestamp = row.time.parse()?;
+                Ok((time, row.clone()))
+            })
+            .collect::<Result<Vec<_>>>()?;
         timed.sort_by_key(|(time, _)| *time);
         Ok(Log {
             header: self.header.clone(),

@@ -19,8 +19,10 @@ const NAMED_BY: &str = "SOJOURN_CHAOS_FAULTS";
 /// Returns the library, which is compiled once per process.
 fn library() -> Result<&'static [u8]> {
     static BUILT: OnceLock<Result<Vec<u8>>> = OnceLock::new();
-    let built = BUILT.get_or_init(compile).as_deref();
-    built.map_err(|error| anyhow!("cannot build the fault library: {error:#}"))
+    BUILT
+        .get_or_init(compile)
+        .as_deref()
+        .map_err(|error| anyhow!("cannot build the fault library: {error:#}"))
 }
 
 fn compile() -> Result<Vec<u8>> {

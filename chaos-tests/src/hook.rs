@@ -108,10 +108,8 @@ async fn take(
     headers: HeaderMap,
     body: Bytes,
 ) -> (StatusCode, HeaderMap) {
-    let text = |name: &str| {
-        let value = headers.get(name).and_then(|v| v.to_str().ok());
-        value.unwrap_or_default().to_owned()
-    };
+    let text =
+        |name: &str| headers.get(name).and_then(|v| v.to_str().ok()).unwrap_or_default().to_owned();
     let mut inner = inner.lock().unwrap_or_else(PoisonError::into_inner);
     let key = text("webhook-id");
     let timestamp = text("webhook-timestamp");

@@ -102,10 +102,11 @@ pub async fn import_under(
     let active = if incident == Incident::Calm {
         cluster.places()
     } else {
-        let given = importing.reached(row, || cluster.receipts()).await;
-        given.with_context(|| cluster.stderr())?;
-        let happened = incident.happen(cluster, chance).await;
-        happened.with_context(|| format!("{}, at receipt {row}", incident.words()))?
+        importing.reached(row, || cluster.receipts()).await.with_context(|| cluster.stderr())?;
+        incident
+            .happen(cluster, chance)
+            .await
+            .with_context(|| format!("{}, at receipt {row}", incident.words()))?
     };
     let imported = importing.output().await?;
     let summary = crate::cli::json(&imported)?;

@@ -58,8 +58,12 @@ pub async fn records(client: &Client, customer: &Identifier) -> Result<Vec<Timel
 
 /// All events of a timeline, in order.
 pub fn events(entries: &[TimelineEntry]) -> Vec<(u64, i64, event::What)> {
-    let parts = entries.iter().flat_map(|e| &e.parts);
-    parts.flat_map(|p| &p.events).filter_map(|e| Some((e.number, e.at, e.what.clone()?))).collect()
+    entries
+        .iter()
+        .flat_map(|e| &e.parts)
+        .flat_map(|p| &p.events)
+        .filter_map(|e| Some((e.number, e.at, e.what.clone()?)))
+        .collect()
 }
 
 /// The stages visited in a timeline, in order.

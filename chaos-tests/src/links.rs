@@ -147,8 +147,8 @@ async fn join(
     // out. So connect first, to fail fast if the node is dead, and read `/proc` on a blocking thread.
     let nothing_is_cut = cut.borrow().is_empty();
     let node = if nothing_is_cut { Some(TcpStream::connect(behind).await?) } else { None };
-    let found = tokio::task::spawn_blocking(move || (speaker(&stream, &processes), stream));
-    let (from, stream) = found.await?;
+    let (from, stream) =
+        tokio::task::spawn_blocking(move || (speaker(&stream, &processes), stream)).await?;
     let direction = from.map(|from| [Cut::Calls((from, to)), Cut::Bytes((from, to))]);
     let back = from.map(|from| [Cut::Calls((from, to)), Cut::Bytes((to, from))]);
     open(&mut cut, direction).await?;

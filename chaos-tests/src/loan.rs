@@ -194,8 +194,8 @@ pub async fn report(cli: &Cli) -> Result<serde_json::Value> {
 pub async fn check_paths(cli: &Cli, file: &Path) -> Result<()> {
     let text = std::fs::read_to_string(file)?;
     let application = |row: &str| row.split(',').nth(2).unwrap_or_default().to_owned();
-    let begun = text.lines().filter(|row| row.contains("A_SUBMITTED"));
-    let begun: HashSet<String> = begun.map(application).collect();
+    let begun: HashSet<String> =
+        text.lines().filter(|row| row.contains("A_SUBMITTED")).map(application).collect();
     let mut known = tempfile::NamedTempFile::with_suffix(".csv")?;
     for (number, row) in text.lines().enumerate() {
         if number == 0 || begun.contains(&application(row)) {
@@ -226,8 +226,7 @@ pub async fn check_paths(cli: &Cli, file: &Path) -> Result<()> {
 pub async fn check_stage_paths(cli: &Cli, expected: &Expected) -> Result<()> {
     let found = json(&cli.run(["path", "report", "--stages-of", "loan"]).await?)?;
     let counted = |report: &serde_json::Value| -> BTreeMap<String, u64> {
-        let rows = report.as_object().into_iter().flatten();
-        let rows = rows.map(|(name, value)| {
+        let rows = report.as_object().into_iter().flatten().map(|(name, value)| {
             let count = value.as_u64().or_else(|| value["events"].as_u64());
             (name.clone(), count.unwrap_or_default())
         });
@@ -259,9 +258,11 @@ pub async fn check_stage_paths(cli: &Cli, expected: &Expected) -> Result<()> {
     }
     // Filtering executions by transition must agree too.
     let went = |from: &str, to: &str| {
-        let all = expected.applications.values();
-        let so = all.filter(|stays| stays.windows(2).any(|two| two[0].0 == from && two[1].0 == to));
-        so.count()
+        expected
+            .applications
+            .values()
+            .filter(|stays| stays.windows(2).any(|two| two[0].0 == from && two[1].0 == to))
+            .count()
     };
     if let Some(((from, to), _)) = expected.flows.iter().max_by_key(|(_, times)| **times) {
         let moved = format!("{from}:{to}");
@@ -319,8 +320,10 @@ pub async fn check_receipts(client: &Client, part: &Part, every: usize) -> Resul
                 return Ok(());
             }
             let who = Identifier::new("application_id", &row.application);
-            let kept = client.receipt(&who, SOURCE, &row.event).await;
-            let kept = kept.with_context(|| format!("the receipt of {} of {who}", row.event))?;
+            let kept = client
+                .receipt(&who, SOURCE, &row.event)
+                .await
+                .with_context(|| format!("the receipt of {} of {who}", row.event))?;
             let word = kept.first_word();
             ensure!(
                 word == *fate,

@@ -93,14 +93,17 @@ async fn publish(client: &Client, text: &str) -> Result<()> {
 
 async fn for_all(count: usize, each: impl AsyncFn(usize) -> Result<()>) -> Result<()> {
     let numbers = stream::iter((0..count).map(Ok));
-    let done = numbers.try_for_each_concurrent(IN_FLIGHT, |number| each(number));
-    done.await
+    numbers.try_for_each_concurrent(IN_FLIGHT, |number| each(number)).await
 }
 
 fn p99(load: &Load, from: Instant, to: Instant) -> Duration {
     load.look(|books| {
-        let within = books.acks.iter().filter(|a| (from..to).contains(&a.due));
-        let mut times: Vec<Duration> = within.map(|ack| ack.at - ack.due).collect();
+        let mut times: Vec<Duration> = books
+            .acks
+            .iter()
+            .filter(|a| (from..to).contains(&a.due))
+            .map(|ack| ack.at - ack.due)
+            .collect();
         times.sort();
         let slow = times.get(times.len() * 99 / 100);
         slow.copied().unwrap_or_default()
@@ -162,8 +165,7 @@ pub async fn run(cluster: &mut Cluster, scenario: Scenario) -> Result<Timings> {
 
     let check_one = async |number: usize| {
         let pings = pings / count + usize::from(number < pings % count);
-        let checked = check(&client, number, pings).await;
-        checked.with_context(|| format!("customer {number}"))
+        check(&client, number, pings).await.with_context(|| format!("customer {number}"))
     };
     for_all(count, check_one).await?;
     let old = client.report("trial", Some(1)).await?;

@@ -53,8 +53,7 @@ pub async fn unary(
     message: Bytes,
 ) -> Result<Response<Bytes>, Status> {
     let mut grpc = tonic::client::Grpc::new(channel).max_decoding_message_size(64 << 20);
-    let ready = grpc.ready().await;
-    ready.map_err(|e| Status::unavailable(e.to_string()))?;
+    grpc.ready().await.map_err(|e| Status::unavailable(e.to_string()))?;
     let path = PathAndQuery::from_static(method);
     grpc.unary(Request::new(message), path, AsIs).await
 }
@@ -68,13 +67,12 @@ pub async fn call_as(
     message: Bytes,
 ) -> Result<Streaming<Bytes>, Status> {
     let mut grpc = tonic::client::Grpc::new(channel);
-    let ready = grpc.ready().await;
-    ready.map_err(|e| Status::unavailable(e.to_string()))?;
+    grpc.ready().await.map_err(|e| Status::unavailable(e.to_string()))?;
     let path = PathAndQuery::try_from(method).map_err(|e| Status::from_error(e.into()))?;
     let mut request = Request::new(tonic::codegen::tokio_stream::once(message));
     if !token.is_empty() {
-        let header = AsciiMetadataValue::try_from(format!("Bearer {token}"));
-        let header = header.map_err(|e| Status::from_error(e.into()))?;
+        let header = AsciiMetadataValue::try_from(format!("Bearer {token}"))
+            .map_err(|e| Status::from_error(e.into()))?;
         request.metadata_mut().insert("authorization", header);
     }
     Ok(grpc.streaming(request, path, AsIs).await?.into_inner())
@@ -87,8 +85,7 @@ pub async fn stream(
     messages: impl tonic::codegen::tokio_stream::Stream<Item = Bytes> + Send + 'static,
 ) -> Result<Streaming<Bytes>, Status> {
     let mut grpc = tonic::client::Grpc::new(channel);
-    let ready = grpc.ready().await;
-    ready.map_err(|e| Status::unavailable(e.to_string()))?;
+    grpc.ready().await.map_err(|e| Status::unavailable(e.to_string()))?;
     let path = PathAndQuery::from_static(method);
     let answer = grpc.streaming(Request::new(messages), path, AsIs).await?;
     Ok(answer.into_inner())

@@ -7,8 +7,11 @@ use sojourn_client::wire as v1;
 async fn run(server: &Server, line: &str) -> (Exit, String, String) {
     let (mut output, captured) = Output::captured();
     let url = server.url();
-    let words = ["sojourn", "cluster"].into_iter();
-    let words = words.chain(line.split_whitespace()).chain(["--server", &url]).map(str::to_owned);
+    let words = ["sojourn", "cluster"]
+        .into_iter()
+        .chain(line.split_whitespace())
+        .chain(["--server", &url])
+        .map(str::to_owned);
     let exit = match Standalone::run(words, &mut output).await {
         Ok(exit) => exit,
         Err(usage) => panic!("{line}: {usage}"),

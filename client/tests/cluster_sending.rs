@@ -123,12 +123,10 @@ async fn who_is_not_the_owner_says_who_is_and_that_one_is_asked() {
     // If the shard has no owner, the client returns the server's error, and the outcome is not unknown.
     world.owners(&[0]);
     let short = client.with_deadline(Duration::from_secs(2));
-    let error = short.receipt(&customer, "t", "1").await;
-    let error = error.expect_err("it has no owner");
+    let error = short.receipt(&customer, "t", "1").await.expect_err("it has no owner");
     assert_eq!((error.code(), error.cause()), (Code::Unreachable, "not_owner"));
     assert!(!error.is_unknown());
-    let error = short.send(signal("ada", "1")).await;
-    let error = error.expect_err("it has no owner");
+    let error = short.send(signal("ada", "1")).await.expect_err("it has no owner");
     assert!(error.code() == Code::Unreachable && !error.is_unknown());
 }
 
@@ -297,8 +295,9 @@ async fn any_seed_that_answers_will_do() {
     let customer = Identifier::new("id", "ada");
     let receipt = lazy.receipt(&customer, "t", "2").await.expect("it was sent");
     assert_eq!(receipt.signal_id, "2");
-    let error = Client::connect(format!("http://{down},http://{down}")).await;
-    let error = error.expect_err("no server is there");
+    let error = Client::connect(format!("http://{down},http://{down}"))
+        .await
+        .expect_err("no server is there");
     assert_eq!(error.code(), Code::Unreachable);
     assert!(Client::connect(" , ").await.is_err_and(|e| e.is_invalid()));
 }

@@ -115,8 +115,10 @@ impl Assessment {
 
     /// Whether any peer runs 0.3.0 or earlier. Those releases start an election without a pre-vote.
     pub fn has_older_peer(&self) -> bool {
-        let mut reports = self.peers.values().filter_map(|peer| peer.report.as_ref());
-        reports.any(|report| !report.answers_roll_calls)
+        self.peers
+            .values()
+            .filter_map(|peer| peer.report.as_ref())
+            .any(|report| !report.answers_roll_calls)
     }
 
     /// Starts a round, and returns the peers to probe.
@@ -208,8 +210,7 @@ impl Assessment {
     /// The health report that this node sends in its probes and probe responses.
     pub fn report(&self) -> Probe {
         let peers_where = |is: fn(&Peer) -> bool| -> Vec<NodeId> {
-            let found = self.peers.iter().filter(|(_, peer)| is(peer));
-            found.map(|(node, _)| *node).collect()
+            self.peers.iter().filter(|(_, peer)| is(peer)).map(|(node, _)| *node).collect()
         };
         Probe {
             cannot_call: peers_where(|peer| peer.failures >= FAILURES),
@@ -227,9 +228,11 @@ impl Assessment {
 
     /// The current reports of this node and its peers.
     pub fn reports(&self) -> BTreeMap<NodeId, Probe> {
-        let peers = self.peers.iter();
-        let reports = peers.filter_map(|(node, peer)| Some((*node, peer.report.clone()?)));
-        reports.chain([(self.me, self.report())]).collect()
+        self.peers
+            .iter()
+            .filter_map(|(node, peer)| Some((*node, peer.report.clone()?)))
+            .chain([(self.me, self.report())])
+            .collect()
     }
 
     fn report_of(&self, node: NodeId) -> Option<&Probe> {

@@ -508,10 +508,12 @@ async fn confirm_reads(inner: Arc<GroupInner>) {
             }
             std::mem::take(&mut reads.waiting)
         };
-        let answer = tokio::time::timeout(CONFIRM_WITHIN, inner.confirm()).await;
-        let answer = answer.unwrap_or_else(|_| {
-            Err(ProposeError::Unknown { why: "leadership was not confirmed in time".to_owned() })
-        });
+        let answer =
+            tokio::time::timeout(CONFIRM_WITHIN, inner.confirm()).await.unwrap_or_else(|_| {
+                Err(ProposeError::Unknown {
+                    why: "leadership was not confirmed in time".to_owned(),
+                })
+            });
         for reader in waiting {
             // The reader may have timed out.
             drop(reader.send(answer.clone()));

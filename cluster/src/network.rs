@@ -203,8 +203,8 @@ impl RaftNetwork<TypeConfig> for Peer {
         let FrameBody::AppendAnswer(answer) = answer else {
             return Err(self.odd("it sent the wrong kind of response to an append request"));
         };
-        let answer = wire::append_answer_from(&answer, &vote, prev, last);
-        let answer = answer.map_err(|why| self.odd(why))?;
+        let answer =
+            wire::append_answer_from(&answer, &vote, prev, last).map_err(|why| self.odd(why))?;
         if !matches!(answer, AppendEntriesResponse::HigherVote(_)) {
             self.network.contact.lock().confirm(self.target, sent);
         }

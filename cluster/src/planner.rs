@@ -174,8 +174,7 @@ pub fn plan(
         }
     }
     let of = |standing: Standing| -> Vec<NodeId> {
-        let nodes = known.values().filter(|node| node.standing == standing);
-        nodes.map(|node| node.id).collect()
+        known.values().filter(|node| node.standing == standing).map(|node| node.id).collect()
     };
     let active = of(Standing::Active);
     if active.is_empty() {
@@ -197,8 +196,7 @@ pub fn plan(
     let target = if moves.is_empty() {
         current.clone()
     } else {
-        let next = current.follow(current.version() + 1, voters);
-        next.map_err(PlanError::Layout)?
+        current.follow(current.version() + 1, voters).map_err(PlanError::Layout)?
     };
     Ok(Plan { target, moves, replicas, stuck })
 }

@@ -312,9 +312,7 @@ impl Replica {
         self: Arc<Self>,
     ) -> Result<IncomingCheckpoint, CheckpointError> {
         let replica = self.clone();
-        let beginning =
-            self.on_store("starting to receive a snapshot", move || replica.begin_received_now());
-        beginning.await
+        self.on_store("starting to receive a snapshot", move || replica.begin_received_now()).await
     }
 
     fn begin_received_now(&self) -> Result<IncomingCheckpoint, CheckpointError> {

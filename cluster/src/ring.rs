@@ -79,8 +79,7 @@ impl Ring {
         let start = self.points.partition_point(|(point, _)| *point < position);
         let (before, after) = self.points.split_at(start);
         let mut seen = BTreeSet::new();
-        let nodes = after.iter().chain(before).map(|(_, id)| *id);
-        let distinct = nodes.filter(|id| seen.insert(*id));
+        let distinct = after.iter().chain(before).map(|(_, id)| *id).filter(|id| seen.insert(*id));
         distinct.take(self.zones.len()).collect()
     }
 

@@ -39,8 +39,7 @@ pub fn tick_from(start: Instant) {
 /// previous one.
 pub(crate) fn together(deadline: Instant) -> Instant {
     static PROCESS: OnceLock<Instant> = OnceLock::new();
-    let start = START.with(Cell::get);
-    let start = start.unwrap_or_else(|| *PROCESS.get_or_init(Instant::now));
+    let start = START.with(Cell::get).unwrap_or_else(|| *PROCESS.get_or_init(Instant::now));
     let grid = GRID.as_micros() as u64;
     let after = deadline.saturating_duration_since(start).as_micros() as u64;
     start + Duration::from_micros((after + grid / 2) / grid * grid)

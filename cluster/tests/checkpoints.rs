@@ -151,8 +151,8 @@ fn a_machine_that_panics_costs_a_checkpoint_and_no_state() {
         ] {
             say(&group, word).await;
             panics.store(true, Ordering::Relaxed);
-            let error = group.checkpoint_now().await.expect("done");
-            let error = error.expect_err("it panicked").to_string();
+            let error =
+                group.checkpoint_now().await.expect("done").expect_err("it panicked").to_string();
             assert!(error.contains(word), "{error}");
             let noted = group.figures().checkpoint_failed;
             assert_eq!(noted.as_ref(), Some(&error));

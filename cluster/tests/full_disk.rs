@@ -42,8 +42,11 @@ impl Drop for SmallDisk {
 }
 
 fn mount(args: &[&str], dir: &Path) -> Result<(), String> {
-    let run = Command::new("mount").args(args).arg(dir).output();
-    let run = run.map_err(|error| format!("mount: {error}"))?;
+    let run = Command::new("mount")
+        .args(args)
+        .arg(dir)
+        .output()
+        .map_err(|error| format!("mount: {error}"))?;
     if run.status.success() {
         return Ok(());
     }

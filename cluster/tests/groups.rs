@@ -31,8 +31,10 @@ fn many_groups_share_the_connections_between_their_nodes() {
             for node in [1, 2, 3] {
                 let ledger = Ledger::new();
                 let host = world.node(node).host.as_ref().expect("open");
-                let opened = host.open_group(id, machine(&ledger), voters.clone());
-                let group = opened.await.expect("the group opens");
+                let group = host
+                    .open_group(id, machine(&ledger), voters.clone())
+                    .await
+                    .expect("the group opens");
                 let replica = Replica { node, group, ledger };
                 groups.entry(number).or_default().push(replica);
             }
@@ -63,8 +65,8 @@ fn many_groups_share_the_connections_between_their_nodes() {
             assert!(lines.keys().all(|line| line.starts_with(&format!("group {number},"))));
             assert!(replicas.iter().all(|r| r.ledger.lines() == lines));
         }
-        let figures = world.nodes.values().map(|n| n.transport.figures().peers);
-        let peers: Vec<_> = figures.flatten().collect();
+        let peers: Vec<_> =
+            world.nodes.values().map(|n| n.transport.figures().peers).flatten().collect();
         assert!(
             peers.iter().all(|peer| peer.connects == 1),
             "one stream for all groups: {peers:?}"

@@ -30,8 +30,7 @@ async fn alone(cfg: PeerConfig) -> Alone {
     let transport = PeerTransport::bind(cfg).await.expect("it listens");
     let host = Host::open_among(host_config, transport.clone()).await.expect("it opens");
     let ledger = machine(&Ledger::new());
-    let group = host.open_group(crate::common::SHARD, ledger, vec![1]).await;
-    let group = group.expect("it opens");
+    let group = host.open_group(crate::common::SHARD, ledger, vec![1]).await.expect("it opens");
     owned(&group).await;
     Alone { transport, group, host, _dir: dir }
 }
@@ -256,8 +255,10 @@ async fn the_send_queue_is_bounded_and_reports_failures() {
     // Requests now fail immediately until the link reconnects.
     let down = ask(Duration::from_secs(60)).await.expect_err("down");
     assert!(matches!(down, TransportError::Unreachable { node: 2, .. }), "{down}");
-    let nowhere = transport.ask(3, GroupId(1), append(1, vec![]), Duration::from_secs(60)).await;
-    let nowhere = nowhere.expect_err("no address");
+    let nowhere = transport
+        .ask(3, GroupId(1), append(1, vec![]), Duration::from_secs(60))
+        .await
+        .expect_err("no address");
     assert!(nowhere.to_string().contains("its address is unknown"), "{nowhere}");
     let figures = transport.figures();
     assert_eq!(figures.peers.len(), 2);

@@ -226,8 +226,7 @@ fn a_new_voter_wins_against_one_that_has_never_heard_of_it() {
         world.say("first").await;
         // Node 4 is about to be partitioned and must be a follower, because a partitioned leader would stay in its term.
         if world.owner().await == 4 {
-            let moved = world.node(4).group.transfer_to(1, soon()).await;
-            moved.expect("transferred");
+            world.node(4).group.transfer_to(1, soon()).await.expect("transferred");
         }
         world.settled().await;
         world.start(3, Part::Joins(4)).await;
@@ -324,8 +323,7 @@ fn what_is_kept_for_slow_followers_lets_the_log_shrink_to_its_limit() {
         world.agree().await;
         until("the log is as small as it may be", || {
             let used = |n: &Node| n.host.as_ref().map(|h| h.stats().log.used_bytes);
-            let mut used = world.nodes.values().filter_map(used);
-            used.all(|bytes| bytes < 640 << 10)
+            world.nodes.values().filter_map(used).all(|bytes| bytes < 640 << 10)
         })
         .await;
         world.say("still here").await;

@@ -139,8 +139,8 @@ fn the_leadership_is_given_to_a_voter_and_comes_back() {
         let stranger = group.transfer_to(9, soon()).await.expect_err("no voter");
         assert!(stranger.to_string().contains("node 9 is not a voter"), "{stranger}");
         let other = owner % 3 + 1;
-        let not_mine = world.node(other).group.transfer_to(other, soon()).await;
-        let not_mine = not_mine.expect_err("not the owner");
+        let not_mine =
+            world.node(other).group.transfer_to(other, soon()).await.expect_err("not the owner");
         assert!(not_mine.to_string().contains(&format!("node {owner} leads")), "{not_mine}");
         // A replica with gaps in its history declines to lead, so the owner stays.
         world.node(other).keeper.whole.store(false, std::sync::atomic::Ordering::Relaxed);
@@ -191,8 +191,7 @@ fn an_owner_in_a_minority_acknowledges_nothing_and_reads_nothing() {
             "{read:?}"
         );
         let new = world.owner_among(|id| id != old).await;
-        let done = world.node(new).try_say("in the majority", soon()).await;
-        let done = done.expect("applied");
+        let done = world.node(new).try_say("in the majority", soon()).await.expect("applied");
         assert_eq!(world.node(old).ledger.get("in the majority"), None);
         for other in &others {
             world.wires.part(old, *other, false);
@@ -442,8 +441,11 @@ fn one_way_partitions_lose_no_acknowledged_entries() {
             world.wires.hold(other, deaf, true);
         }
         for n in 0..20 {
-            let proposed = world.node(owner).try_say(&format!("deaf {n}"), soon()).await;
-            proposed.expect("applied by the other two");
+            world
+                .node(owner)
+                .try_say(&format!("deaf {n}"), soon())
+                .await
+                .expect("applied by the other two");
             tokio::time::sleep(Duration::from_millis(100)).await;
         }
         assert_eq!(*world.node(owner).group.role().borrow(), epoch);

@@ -14,8 +14,7 @@ fn node(id: NodeId, zone: &str, standing: Standing) -> PlanNode {
 
 /// Nodes 1 to `count`, all of them active, each in a zone of its own.
 fn nodes(count: u64) -> Vec<PlanNode> {
-    let all = (1..=count).map(|id| node(id, &format!("z{id}"), Standing::Active));
-    all.collect()
+    (1..=count).map(|id| node(id, &format!("z{id}"), Standing::Active)).collect()
 }
 
 fn planned(layout: &Layout, nodes: &[PlanNode]) -> Plan {
@@ -28,8 +27,8 @@ fn shards(layout: &Layout) -> impl Iterator<Item = ShardId> {
 
 /// The number of replicas and of owned shards on each active node.
 fn loads(layout: &Layout, nodes: &[PlanNode]) -> [BTreeMap<NodeId, usize>; 2] {
-    let active = nodes.iter().filter(|n| n.standing == Standing::Active);
-    let active: Vec<NodeId> = active.map(|n| n.id).collect();
+    let active: Vec<NodeId> =
+        nodes.iter().filter(|n| n.standing == Standing::Active).map(|n| n.id).collect();
     let held = active.iter().map(|id| (*id, layout.shards_of(*id).count()));
     let owns = |id: NodeId| shards(layout).filter(|s| layout.owner(*s) == Some(id)).count();
     [held.collect(), active.iter().map(|id| (*id, owns(*id))).collect()]

@@ -11,8 +11,7 @@ use std::sync::Arc;
 
 /// A bare transport that acts as node 2 and connects to node 1.
 async fn giver(world: &World) -> Arc<PeerTransport> {
-    let transport = PeerTransport::bind(peer_config(2)).await;
-    let transport = transport.expect("it listens");
+    let transport = PeerTransport::bind(peer_config(2)).await.expect("it listens");
     let address = world.node(1).transport.local_addr().to_string();
     transport.set_address(1, Some(address));
     transport
@@ -35,8 +34,7 @@ async fn begun(giver: &PeerTransport) -> (SnapshotOut, SnapshotAnswer) {
     };
     let begin =
         proto::SnapshotBegin { vote: Some(vote), cover: Some(cover), id: "from afar".to_owned() };
-    let sent = out.parts.send(SnapshotPart::Begin(begin)).await;
-    sent.expect("there is room");
+    out.parts.send(SnapshotPart::Begin(begin)).await.expect("there is room");
     let answer = tokio::time::timeout_at(soon(), out.answers.recv()).await;
     let answer = answer.expect("in time").expect("an answer");
     (out, answer.expect("no error"))

@@ -106,8 +106,7 @@ impl Node {
 
     async fn asks(&self, node: NodeId) {
         let channel = self.transport.channel(node).expect("an address is known");
-        let answer = HealthClient::new(channel).check(HealthCheckRequest::default()).await;
-        answer.expect("answered");
+        HealthClient::new(channel).check(HealthCheckRequest::default()).await.expect("answered");
     }
 }
 

@@ -55,8 +55,10 @@ impl PageMessages {
 
 /// The time since which none of a shard's events can have expired.
 fn complete_since(shard: &ShardContext) -> i64 {
-    let retention = shard.retention.map(|kept| kept.0.max(shard.dedup_window.0));
-    let kept = retention.map_or(STREAM_KEPT.0, |kept| kept.min(STREAM_KEPT.0));
+    let kept = shard
+        .retention
+        .map(|kept| kept.0.max(shard.dedup_window.0))
+        .map_or(STREAM_KEPT.0, |kept| kept.min(STREAM_KEPT.0));
     shard.env.clock.now().0.saturating_sub(kept)
 }
 

@@ -142,8 +142,9 @@ impl Allowance {
     pub fn delays(&self, execution: &Execution, now: Time) -> Option<String> {
         let moves = self.explain(Daily::Moves, now);
         let actions = self.explain(Daily::Actions, now);
-        let moves = moves.filter(|_| owes_release(execution));
-        moves.or(actions.filter(|_| ready(execution).any(is_counted)))
+        moves
+            .filter(|_| owes_release(execution))
+            .or(actions.filter(|_| ready(execution).any(is_counted)))
     }
 
     fn today(&self, now: Time) -> u32 {

@@ -82,8 +82,9 @@ impl SecretReader {
                 "cannot read the credential `{name}`: {file} is not a regular file"
             ));
         }
-        let secret = self.read(env, file);
-        let secret = secret.map_err(|why| format!("cannot read the credential `{name}`: {why}"))?;
+        let secret = self
+            .read(env, file)
+            .map_err(|why| format!("cannot read the credential `{name}`: {why}"))?;
         match secret.as_deref().map(str::trim) {
             None | Some("") => Err(format!("the credential `{name}` is empty")),
             Some(secret) => Ok(secret.to_owned()),
@@ -105,10 +106,9 @@ impl SecretReader {
             ));
         };
         let keys = self.keys.load();
-        let opened = keys.and_then(|keys| keys.open(&self.workspace, name, &secret.sealed));
-        let text = opened.and_then(|bytes| {
-            String::from_utf8(bytes).map_err(|_| "it is not valid UTF-8".to_owned())
-        });
+        let text = keys.and_then(|keys| keys.open(&self.workspace, name, &secret.sealed)).and_then(
+            |bytes| String::from_utf8(bytes).map_err(|_| "it is not valid UTF-8".to_owned()),
+        );
         text.map_err(|why| format!("cannot decrypt the secret {name}: {why}"))
     }
 }
@@ -144,8 +144,12 @@ fn read_file(path: &Path) -> std::io::Result<String> {
 
 /// Explains why this node cannot decrypt everything that the catalog holds, if that is so.
 pub fn key_problem(source: &KeySource, state: &CatalogState) -> Option<String> {
-    let sealed = state.secrets.all().map(|secret| &*secret.sealed);
-    let mut sealed = sealed.chain(state.access.sealed_values()).peekable();
+    let mut sealed = state
+        .secrets
+        .all()
+        .map(|secret| &*secret.sealed)
+        .chain(state.access.sealed_values())
+        .peekable();
     if sealed.peek().is_none() && !source.is_configured() {
         return None;
     }

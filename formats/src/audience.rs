@@ -171,8 +171,7 @@ impl AudienceFile {
             Ok(())
         })?;
         consent.finish();
-        let columns = profiles.iter().zip(&table.headings);
-        let amounts = columns.filter(|(profile, heading)| {
+        let amounts = profiles.iter().zip(&table.headings).filter(|(profile, heading)| {
             profile.is_mostly_numbers() && !is_code(&snake_case(heading))
         });
         let mut marks = amounts.filter_map(|(profile, _)| profile.decimal_comma);

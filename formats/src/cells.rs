@@ -11,8 +11,7 @@ pub(super) fn check_width(
     width: usize,
     separator: u8,
 ) -> Result<(), String> {
-    let mut extra = record.iter().skip(width);
-    let more = extra.any(|cell| !cell.trim_ascii().is_empty());
+    let more = record.iter().skip(width).any(|cell| !cell.trim_ascii().is_empty());
     let swallows = |cell: &[u8]| {
         let begins_another = cell.windows(2).any(|two| two == [b'"', separator]);
         begins_another || cell.contains(&b'\n') && cell.contains(&separator)
@@ -48,8 +47,7 @@ pub(super) fn text(cell: &[u8]) -> Result<Cow<'_, str>, &'static str> {
         trimmed = "";
     }
     // ="007" stops a spreadsheet from reading a number, and ="=1+1" from running a formula.
-    let inner = trimmed.strip_prefix("=\"");
-    let inner = inner.and_then(|text| text.strip_suffix('"'));
+    let inner = trimmed.strip_prefix("=\"").and_then(|text| text.strip_suffix('"'));
     Ok(match inner.filter(|inner| !inner.replace("\"\"", "").contains('"')) {
         Some(inner) if inner.contains('"') => {
             Cow::Owned(composed(inner.trim()).replace("\"\"", "\""))

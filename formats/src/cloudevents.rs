@@ -189,9 +189,15 @@ fn is_json_media_type(media: &str) -> bool {
 
 /// Checks that the data is JSON or text, and decodes `data_base64`, which some libraries always use, into `data`.
 fn unpack(event: &mut Map<String, Value>) -> Result<(), RowError> {
-    let media = event.get("datacontenttype").and_then(Value::as_str);
-    let media = media.unwrap_or("application/json").split(';').next();
-    let media = media.unwrap_or_default().trim().to_ascii_lowercase();
+    let media = event
+        .get("datacontenttype")
+        .and_then(Value::as_str)
+        .unwrap_or("application/json")
+        .split(';')
+        .next()
+        .unwrap_or_default()
+        .trim()
+        .to_ascii_lowercase();
     let is_text = is_text_media_type(&media);
     if let Some(packed) = event.remove("data_base64") {
         let wrong = |message: &str| RowError::new("data_base64", message);

@@ -156,8 +156,11 @@ impl CsvRows {
 
     /// Whether a field of the data holds times.
     pub fn is_time_field(&self, name: &str) -> bool {
-        let mut times = self.columns.data.iter().filter(|field| field.form == Form::Time);
-        times.any(|field| field.key.strip_suffix(':') == Some(values::quoted(name).as_str()))
+        self.columns
+            .data
+            .iter()
+            .filter(|field| field.form == Form::Time)
+            .any(|field| field.key.strip_suffix(':') == Some(values::quoted(name).as_str()))
     }
 
     pub fn next_row(&mut self) -> Result<Option<Row>, String> {

@@ -321,8 +321,7 @@ impl Case {
             Case::Capitals => name.to_uppercase(),
             Case::First => {
                 let mut signs = name.chars();
-                let first = signs.next().into_iter().flat_map(char::to_uppercase);
-                first.chain(signs).collect()
+                signs.next().into_iter().flat_map(char::to_uppercase).chain(signs).collect()
             }
         }
     }

@@ -224,8 +224,11 @@ fn source(hook: &str) -> String {
 
 /// Joins the parts of an ID so that different parts never give the same ID.
 fn composite_id<'a>(parts: impl IntoIterator<Item = &'a str>) -> String {
-    let escaped = parts.into_iter().map(|part| part.replace('\\', "\\\\").replace('|', "\\|"));
-    escaped.collect::<Vec<_>>().join("|")
+    parts
+        .into_iter()
+        .map(|part| part.replace('\\', "\\\\").replace('|', "\\|"))
+        .collect::<Vec<_>>()
+        .join("|")
 }
 
 /// Reads a time as in a file, or as seconds or milliseconds since 1970. Returns microseconds.

@@ -9,13 +9,14 @@ pub(crate) fn filled<'m, P: Copy, E>(
     read: impl Fn(P) -> Result<String, E>,
 ) -> Result<Vec<v1::Identifier>, E> {
     let any_filled = mapped.clone().any(|(_, place)| !is_blank(place));
-    let used = mapped.filter(|(_, place)| !any_filled || !is_blank(*place));
-    used.map(|(name, place)| {
-        let name = name.to_owned();
-        let value = read(place)?;
-        Ok(v1::Identifier { name, value })
-    })
-    .collect()
+    mapped
+        .filter(|(_, place)| !any_filled || !is_blank(*place))
+        .map(|(name, place)| {
+            let name = name.to_owned();
+            let value = read(place)?;
+            Ok(v1::Identifier { name, value })
+        })
+        .collect()
 }
 
 /// Whether a JSON value is missing, null or only white space.

@@ -195,8 +195,9 @@ impl LogRows {
         if mapping.case_attributes {
             let own = event.attributes.iter().map(|attribute| ("", attribute));
             let of_case = event.case.iter().flat_map(|case| &case.attributes);
-            let all = own.chain(of_case.map(|attribute| (key::OF_CASE, attribute)));
-            let times = all.filter(|(_, attribute)| attribute.value.kind == Kind::Time);
+            let times = own
+                .chain(of_case.map(|attribute| (key::OF_CASE, attribute)))
+                .filter(|(_, attribute)| attribute.value.kind == Kind::Time);
             self.time_fields
                 .extend(times.map(|(prefix, attribute)| format!("{prefix}{}", attribute.key)));
         }

@@ -213,8 +213,11 @@ impl Mapping {
     /// The columns that are mapped to the ID, time, type and customer.
     pub(super) fn columns(&self) -> impl Iterator<Item = &str> {
         let names = [&self.id, &self.time, &self.time_of_day, &self.kind];
-        let names = names.into_iter().flatten();
-        names.chain(self.customer.iter().map(|identifier| &identifier.value)).map(String::as_str)
+        names
+            .into_iter()
+            .flatten()
+            .chain(self.customer.iter().map(|identifier| &identifier.value))
+            .map(String::as_str)
     }
 
     /// Parses a time, using the mapping's zone and date order if necessary.

@@ -70,9 +70,9 @@ impl Assignments {
             return kind.clone();
         }
         let hashed = hashed(activity);
-        let plain = plain(activity)
-            .filter(|kind| !self.titles.contains_key(&hashed) && self.is_free(kind, activity));
-        let kind = plain.unwrap_or(hashed);
+        let kind = plain(activity)
+            .filter(|kind| !self.titles.contains_key(&hashed) && self.is_free(kind, activity))
+            .unwrap_or(hashed);
         self.taken.insert(kind.clone());
         self.types.insert(activity.to_owned(), kind.clone());
         kind

@@ -42,8 +42,7 @@ impl Notes {
 
     fn change(&self, text: &str, change: impl FnOnce(&mut Note)) {
         let mut notes = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        let at = notes.iter().position(|note| note.text == text);
-        let at = at.unwrap_or_else(|| {
+        let at = notes.iter().position(|note| note.text == text).unwrap_or_else(|| {
             notes.push(Note {
                 text: text.to_owned(),
                 examples: Vec::new(),

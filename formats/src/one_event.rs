@@ -49,8 +49,8 @@ pub fn cloud_event(mut event: Value) -> Result<v1::Signal, RowError> {
     let wrong = |message: String| RowError::new("", message);
     let mut reader = Reader::from_bytes(bytes, Format::Cloudevents, &mapping)
         .map_err(|error| wrong(error.to_string()))?;
-    let row = reader.next_row().map_err(wrong)?;
-    let mut signal = row.ok_or_else(|| wrong("it is empty".to_owned()))?.signal?;
+    let mut signal =
+        reader.next_row().map_err(wrong)?.ok_or_else(|| wrong("it is empty".to_owned()))?.signal?;
     signal.wire.r#type = names::live_type("type", signal.wire.r#type)?;
     Ok(signal.wire)
 }

@@ -19,8 +19,10 @@ pub(crate) fn order_column(headings: &[String], is_free: impl Fn(usize) -> bool)
     let squashed = |heading: &String| squash(&fold(heading.rsplit('.').next().unwrap_or_default()));
     let names = Vec::from_iter(headings.iter().map(squashed));
     let is_order = |name: &str| {
-        let mut rests = DOCUMENTS.iter().filter_map(|word| name.strip_prefix(word));
-        rests.any(|rest| NUMBERS.contains(&rest))
+        DOCUMENTS
+            .iter()
+            .filter_map(|word| name.strip_prefix(word))
+            .any(|rest| NUMBERS.contains(&rest))
     };
     let find =
         |test: &dyn Fn(&str) -> bool| (0..names.len()).find(|n| is_free(*n) && test(&names[*n]));

@@ -35,8 +35,8 @@ impl People {
 
     /// A signal's identifiers that take part in linking, strongest first. Empty if it links nothing.
     pub fn identifiers(&self, signal: &Signal) -> Vec<Identifier> {
-        let sent = signal.wire.identifiers.iter();
-        let sent = sent.filter_map(|i| Identifier::new(&i.name, &i.value).ok());
+        let sent =
+            signal.wire.identifiers.iter().filter_map(|i| Identifier::new(&i.name, &i.value).ok());
         let route = self.settings.route(&sent.collect::<Vec<_>>());
         route.ok().flatten().map_or_else(Vec::new, |r| r.identifiers)
     }
@@ -83,8 +83,9 @@ impl People {
 
     /// A number that changes if the groups do.
     pub fn fingerprint(&self) -> u64 {
-        let links = self.nodes.iter();
-        links.fold(0, |sum, (at, node)| sum.wrapping_add(at.wrapping_mul(node.parent | 1)))
+        self.nodes
+            .iter()
+            .fold(0, |sum, (at, node)| sum.wrapping_add(at.wrapping_mul(node.parent | 1)))
     }
 
     /// The group of a row; `None` if it links nothing.
@@ -110,10 +111,8 @@ mod tests {
             &[("crm_id", "null"), ("email", "cy@example.com")],
             &[("loan", "1"), ("email", "ada@example.com")],
         ];
-        let rows = rows.map(|row| {
-            let identifiers = row.iter();
-            identifiers.fold(Signal::with_id("t", "1"), |s, (n, v)| s.customer(*n, *v))
-        });
+        let rows = rows
+            .map(|row| row.iter().fold(Signal::with_id("t", "1"), |s, (n, v)| s.customer(*n, *v)));
         let unknown = rows.each_ref().map(|row| people.see(row).len());
         assert_eq!(unknown, [1, 1, 1, 0, 1, 1, 0]);
         let groups = rows.each_ref().map(|row| people.group(row));

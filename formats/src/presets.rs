@@ -133,8 +133,7 @@ impl From<[String; 4]> for Files {
 impl Files {
     /// The built-in presets, by name.
     pub fn built_in() -> impl Iterator<Item = (&'static str, Files)> {
-        let all = BUILT_IN.iter();
-        all.map(|(name, files)| (*name, Files::from(files.map(str::to_owned))))
+        BUILT_IN.iter().map(|(name, files)| (*name, Files::from(files.map(str::to_owned))))
     }
 
     /// Keeps the installed version's rule for identifying customers when a built-in preset is updated, because existing
@@ -262,20 +261,24 @@ impl Preset {
 
     /// The application's own identifiers for people, which its signals have beside `email`.
     pub fn person_identifiers(&self) -> BTreeSet<&str> {
-        let lists = self.signals.iter().map(|signal| &signal.customer);
-        let with_email = lists.filter(|names| names.iter().any(|name| name == "email"));
-        let names = with_email.flatten().map(String::as_str);
-        names.filter(|name| !ADDRESSES.contains(name)).collect()
+        self.signals
+            .iter()
+            .map(|signal| &signal.customer)
+            .filter(|names| names.iter().any(|name| name == "email"))
+            .flatten()
+            .map(String::as_str)
+            .filter(|name| !ADDRESSES.contains(name))
+            .collect()
     }
 
     /// A value for each required setting: its example, or else its name in capitals.
     pub fn examples(&self) -> BTreeMap<String, String> {
-        let settings = self.manifest.settings.iter();
-        let required = settings.filter(|setting| setting.default.is_none());
-        let each = required.map(|Setting { name, example, .. }| {
-            let value = example.clone().unwrap_or_else(|| name.to_uppercase());
-            (name.clone(), value)
-        });
+        let each = self.manifest.settings.iter().filter(|setting| setting.default.is_none()).map(
+            |Setting { name, example, .. }| {
+                let value = example.clone().unwrap_or_else(|| name.to_uppercase());
+                (name.clone(), value)
+            },
+        );
         each.collect()
     }
 

@@ -184,8 +184,11 @@ impl RecordRows {
             Ok(record) => self.read_consent(record)?,
             Err(_) => Mark::Unchanged,
         };
-        let order = self.orders.as_ref().zip(record.as_ref().ok());
-        let order = order.and_then(|(orders, record)| scalar(path::get(record, orders.column())?));
+        let order = self
+            .orders
+            .as_ref()
+            .zip(record.as_ref().ok())
+            .and_then(|(orders, record)| scalar(path::get(record, orders.column())?));
         let signal = record.and_then(|record| Ok(mark.apply(self.signal(record)?)));
         let line = self.records.events.line();
         if let (Some(orders), Some(order), Ok(signal)) = (&mut self.orders, order, &signal) {
@@ -296,8 +299,8 @@ pub(super) fn scalar(value: &Value) -> Option<String> {
 }
 
 fn text(settings: &ReadSettings, record: &Value, field: &str) -> Result<String, RowError> {
-    let value = present(settings, record, field);
-    let value = value.ok_or_else(|| RowError::new(field, "it is missing or empty"))?;
+    let value = present(settings, record, field)
+        .ok_or_else(|| RowError::new(field, "it is missing or empty"))?;
     scalar(value).ok_or_else(|| {
         RowError::new(field, format!("it is {}, expected a string or a number", kind_of(value)))
     })

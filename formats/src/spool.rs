@@ -163,8 +163,10 @@ impl Spool {
     }
 
     fn customer(&self, signal: &Signal) -> u64 {
-        let group = self.people.as_ref().and_then(|people| people.group(signal));
-        group.unwrap_or_else(|| customer_of(signal))
+        self.people
+            .as_ref()
+            .and_then(|people| people.group(signal))
+            .unwrap_or_else(|| customer_of(signal))
     }
 
     /// Statistics about the order and customer keys of the rows so far.
@@ -371,8 +373,10 @@ fn write(file: u32, row: &Row, text: &mut Vec<u8>) {
 fn read(text: &[u8]) -> io::Result<(u32, Row)> {
     let broken = || io::Error::new(io::ErrorKind::InvalidData, "a temporary file was changed");
     let number = |at: usize| {
-        let bytes = text.get(at..at + 8).and_then(|bytes| bytes.try_into().ok());
-        bytes.map(u64::from_le_bytes).ok_or_else(broken)
+        text.get(at..at + 8)
+            .and_then(|bytes| bytes.try_into().ok())
+            .map(u64::from_le_bytes)
+            .ok_or_else(broken)
     };
     let rest = text.get(25..).ok_or_else(broken)?;
     let signal = if text[24] == 1 {
@@ -426,8 +430,8 @@ mod tests {
     #[test]
     fn rows_go_by_their_times_and_equal_ones_as_the_file_runs() {
         let numbers = |times: &[Option<i64>], by_time: bool| -> Vec<u64> {
-            let rows = (1..).zip(times).map(|(number, time)| row(number, "a", *time));
-            let rows: Vec<Row> = rows.collect();
+            let rows: Vec<Row> =
+                (1..).zip(times).map(|(number, time)| row(number, "a", *time)).collect();
             let order = order(|| Spool::new(by_time), &rows);
             order.into_iter().map(|(number, _)| number).collect()
         };

@@ -36,10 +36,11 @@ fn matching(names: &[String], text: &str) -> Result<Vec<Stage>, String> {
     let Some((before, after)) = text.split_once('*') else {
         return Err(missing);
     };
-    let found = names.iter().enumerate();
-    let found =
-        found.filter_map(|(column, name)| Some(stage(column, between(name, before, after)?)));
-    let found: Vec<Stage> = found.collect();
+    let found: Vec<Stage> = names
+        .iter()
+        .enumerate()
+        .filter_map(|(column, name)| Some(stage(column, between(name, before, after)?)))
+        .collect();
     if found.is_empty() {
         return Err(format!(
             "--{KEY} {text:?} matches no column; the columns are {}",

@@ -105,8 +105,9 @@ impl LogUpload {
 
     fn layout(&self, mapping: &EventLogMapping) -> Result<Layout, String> {
         let settings = base_settings(mapping, MappingFile::default())?;
-        let opened = open::from_bytes(self.bytes.clone(), settings.encoding, &settings.options());
-        let mut opened = opened.map_err(|error| error.to_string())?;
+        let mut opened =
+            open::from_bytes(self.bytes.clone(), settings.encoding, &settings.options())
+                .map_err(|error| error.to_string())?;
         let by_name = || format_by_extension(&unpack::bare_name(&self.name));
         let format = settings.detect(&self.name, &mut opened).or_else(by_name);
         Layout::read(opened.reader, format.unwrap_or(Format::Csv))

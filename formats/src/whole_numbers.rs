@@ -52,8 +52,8 @@ impl IdColumn {
     /// applies to both, and conflicting suffixes are an error.
     pub fn list(uses: &[(usize, Option<Form>)], names: &[String]) -> Result<Vec<IdColumn>, String> {
         let column = |&(index, _): &(usize, Option<Form>)| {
-            let same = uses.iter().filter(|(other, _)| *other == index);
-            let mut forms = same.filter_map(|(_, form)| *form);
+            let mut forms =
+                uses.iter().filter(|(other, _)| *other == index).filter_map(|(_, form)| *form);
             let form = forms.next();
             if forms.any(|other| Some(other) != form) {
                 return Err(format!(

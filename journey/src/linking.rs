@@ -107,8 +107,7 @@ impl Links {
     /// The conflicts among `found` that are not recorded yet.
     pub fn new_conflicts(&self, found: &[Conflict]) -> Vec<Conflict> {
         let is_known = |new: &Conflict| {
-            let mut known = self.conflicts.iter();
-            known.any(|c| c.identifier == new.identifier && c.owner == new.owner)
+            self.conflicts.iter().any(|c| c.identifier == new.identifier && c.owner == new.owner)
         };
         found.iter().filter(|c| !is_known(c)).cloned().collect()
     }
@@ -160,7 +159,9 @@ impl Customer {
         if let Some(latest) = self.links.latest.get(name) {
             return Some(&latest.value);
         }
-        let mut all = std::iter::once(&self.key).chain(&self.identifiers);
-        all.find(|i| i.name == name).map(|i| i.value.as_str())
+        std::iter::once(&self.key)
+            .chain(&self.identifiers)
+            .find(|i| i.name == name)
+            .map(|i| i.value.as_str())
     }
 }

@@ -53,8 +53,8 @@ fn send(status: StatusCode, file: &File, headers: &HeaderMap) -> Response {
         (header::CACHE_CONTROL, keep),
         (header::VARY, "accept-encoding"),
     ];
-    let encodings = headers.get(header::ACCEPT_ENCODING);
-    let encodings = encodings.and_then(|v| v.to_str().ok()).unwrap_or_default();
+    let encodings =
+        headers.get(header::ACCEPT_ENCODING).and_then(|v| v.to_str().ok()).unwrap_or_default();
     if takes_gzip(encodings) {
         let gzip = [(header::CONTENT_ENCODING, "gzip")];
         return (status, HEADERS, about, gzip, file.gzip).into_response();

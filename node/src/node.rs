@@ -50,8 +50,7 @@ impl Node {
         env: Option<MakeEnv>,
         extend: Option<Extend>,
     ) -> Result<Node, NodeError> {
-        let started = runtime::Node::start(config, env, features::all(extend));
-        started.await.map(Node)
+        runtime::Node::start(config, env, features::all(extend)).await.map(Node)
     }
 
     /// Returns the longest that [`Node::stop`] waits with this `listen.linger_seconds`.

@@ -17,8 +17,12 @@ fn used() -> Result<(f64, f64), Box<dyn Error>> {
     let ticks: Vec<f64> =
         fields.split_whitespace().skip(11).take(2).map(str::parse).collect::<Result<_, _>>()?;
     let status = std::fs::read_to_string("/proc/self/status")?;
-    let most = status.lines().find_map(|line| line.strip_prefix("VmHWM:"));
-    let most = most.unwrap_or_default().trim().trim_end_matches(" kB");
+    let most = status
+        .lines()
+        .find_map(|line| line.strip_prefix("VmHWM:"))
+        .unwrap_or_default()
+        .trim()
+        .trim_end_matches(" kB");
     Ok((ticks.iter().sum::<f64>() / 100.0, most.parse::<f64>()? / 1024.0))
 }
 

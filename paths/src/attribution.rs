@@ -174,9 +174,11 @@ impl Touches {
 
     /// Maps each channel's name to its rounded entry in `values`.
     fn named(&self, values: &[f64]) -> BTreeMap<String, f64> {
-        let pairs = self.channels.iter().zip(values);
-        let pairs = pairs.map(|(name, value)| (name.clone(), decimal(*value)));
-        pairs.collect()
+        self.channels
+            .iter()
+            .zip(values)
+            .map(|(name, value)| (name.clone(), decimal(*value)))
+            .collect()
     }
 }
 
@@ -205,15 +207,13 @@ const MODELS: [(&str, Weights); 6] = [
     }),
     ("decay_half_per_step", |path| {
         // In a very long path, the earliest weights harmlessly underflow to 0.
-        let steps = (0..path.len()).rev();
-        steps.map(|to_end| 0.5_f64.powf(to_end as f64)).collect()
+        (0..path.len()).rev().map(|to_end| 0.5_f64.powf(to_end as f64)).collect()
     }),
     // Equal credit for each distinct channel. This is the exact Shapley value if a set of channels is worth the conversions
     // of the paths that use only those channels.
     ("shapley", |path| {
         let mut known = std::collections::HashSet::new();
-        let first = path.iter().map(|touch| known.insert(*touch));
-        first.map(|new| f64::from(u8::from(new))).collect()
+        path.iter().map(|touch| known.insert(*touch)).map(|new| f64::from(u8::from(new))).collect()
     }),
 ];
 

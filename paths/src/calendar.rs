@@ -23,9 +23,10 @@ pub(crate) struct Calendar {
 
 impl Calendar {
     pub fn new(unit: Unit, zone: &TimeZone) -> Calendar {
-        let changes = zone.following(Timestamp::UNIX_EPOCH);
-        let changes = changes.map(|change| change.timestamp().as_microsecond());
-        let changes = changes.take_while(|time| TABULATED.contains(time));
+        let changes = zone
+            .following(Timestamp::UNIX_EPOCH)
+            .map(|change| change.timestamp().as_microsecond())
+            .take_while(|time| TABULATED.contains(time));
         let times = std::iter::once(TABULATED.start).chain(changes);
         Calendar {
             unit,
@@ -82,8 +83,7 @@ impl Calendar {
 
     /// When a period that does not recur starts.
     pub fn start(&self, period: i64) -> i64 {
-        let start = self.first_day(period);
-        let start = start.and_then(|day| day.to_zoned(self.zone.clone()).ok());
+        let start = self.first_day(period).and_then(|day| day.to_zoned(self.zone.clone()).ok());
         let beyond = if period < 0 { i64::MIN } else { i64::MAX };
         start.map_or(beyond, |start| start.timestamp().as_microsecond())
     }

@@ -150,8 +150,7 @@ fn silence<'de, D: Deserializer<'de>>(from: D) -> Result<Option<i64>, D::Error> 
 
 fn within<'de, D: Deserializer<'de>>(from: D) -> Result<Option<i64>, D::Error> {
     let text = String::deserialize(from)?;
-    let read = span(&text).map_err(|why| D::Error::custom(format!("{text:?}: {why}")));
-    read.map(Some)
+    span(&text).map_err(|why| D::Error::custom(format!("{text:?}: {why}"))).map(Some)
 }
 
 fn span(text: &str) -> Result<i64, &'static str> {
@@ -242,20 +241,26 @@ impl Definition {
 
     /// Whether signals of this type are a touchpoint, or may lead to a stage.
     pub fn names(&self, kind: &str) -> bool {
-        let stages = self.stages.iter().flat_map(Stage::kinds);
-        stages.chain(&self.touchpoints).any(|pattern| fits(pattern, kind))
+        self.stages
+            .iter()
+            .flat_map(Stage::kinds)
+            .chain(&self.touchpoints)
+            .any(|pattern| fits(pattern, kind))
     }
 
     /// The index, name and `where` expression of each stage that has a condition.
     pub fn conditions(&self) -> impl Iterator<Item = (u32, &str, &str)> {
-        let stages = (0..).zip(&self.stages);
-        stages.filter_map(|(at, stage)| Some((at, &*stage.stage, stage.where_.as_deref()?)))
+        (0..)
+            .zip(&self.stages)
+            .filter_map(|(at, stage)| Some((at, &*stage.stage, stage.where_.as_deref()?)))
     }
 
     /// Whether stages have conditions on signals of this type.
     pub fn asks_for(&self, kind: &str) -> bool {
-        let mut asking = self.stages.iter().filter(|stage| stage.where_.is_some());
-        asking.any(|stage| stage.kinds().iter().any(|pattern| fits(pattern, kind)))
+        self.stages
+            .iter()
+            .filter(|stage| stage.where_.is_some())
+            .any(|stage| stage.kinds().iter().any(|pattern| fits(pattern, kind)))
     }
 
     /// The activity name to record for a signal in a log meant for [`Self::view`]: its type, followed by the index of each
@@ -275,11 +280,12 @@ impl Definition {
     /// follow customers beyond the end of a path. For reports that need different views, use
     /// [`crate::report::make_with_definition`].
     pub fn for_query(&self, query: &Query, reports: &str) -> Definition {
-        let reports = reports.split(',').filter(|name| *name != "warnings");
-        let mut views = reports.map(|name| query.view(name));
+        let mut views =
+            reports.split(',').filter(|name| *name != "warnings").map(|name| query.view(name));
         let first = views.next();
-        let shared = first.filter(|first| views.all(|view| view == *first));
-        let view = shared.unwrap_or_else(|| query.view("cases"));
+        let view = first
+            .filter(|first| views.all(|view| view == *first))
+            .unwrap_or_else(|| query.view("cases"));
         let mut definition = self.clone();
         if view.keeps_repeats {
             definition.repeats = Repeats::Keep;
@@ -305,8 +311,7 @@ impl Definition {
             });
         }
         for (name, source) in &self.variables {
-            let known = query.variables.entry(name.clone());
-            known.or_insert_with(|| source.expression());
+            query.variables.entry(name.clone()).or_insert_with(|| source.expression());
         }
         query
     }

@@ -87,8 +87,12 @@ impl<'a> Chosen<'a> {
 
     /// The transitions from an activity, most frequent first.
     fn ways(&self, from: &str) -> Vec<(&'a str, u64)> {
-        let ways = self.edges.iter().filter(|((a, _), _)| *a == from);
-        let mut ways: Vec<(&str, u64)> = ways.map(|((_, to), times)| (*to, *times)).collect();
+        let mut ways: Vec<(&str, u64)> = self
+            .edges
+            .iter()
+            .filter(|((a, _), _)| *a == from)
+            .map(|((_, to), times)| (*to, *times))
+            .collect();
         ways.sort_by_key(|(_, times)| std::cmp::Reverse(*times));
         ways
     }
@@ -158,8 +162,12 @@ impl Draft {
             if (number - 1) % every != 0 {
                 return;
             }
-            let names = case.activities.iter().map(|activity| log.name(*activity));
-            let signals: Vec<(&str, i64)> = names.zip(case.times.iter().copied()).collect();
+            let signals: Vec<(&str, i64)> = case
+                .activities
+                .iter()
+                .map(|activity| log.name(*activity))
+                .zip(case.times.iter().copied())
+                .collect();
             let went = walk(&signals);
             proof.customers += 1;
             proof.same += u64::from(went == self.expected(log, case));
@@ -170,8 +178,11 @@ impl Draft {
 
     fn expected(&self, log: &Log, case: &Case<'_>) -> Vec<String> {
         let begun = self.begun.then(|| BEGUN.to_owned());
-        let stages = case.activities.iter().map(|a| log.name(*a));
-        let stages = stages.filter_map(|name| self.stages.get(name).cloned());
+        let stages = case
+            .activities
+            .iter()
+            .map(|a| log.name(*a))
+            .filter_map(|name| self.stages.get(name).cloned());
         begun.into_iter().chain(stages).collect()
     }
 }
@@ -235,9 +246,11 @@ fn line(text: &mut String, line: &str) {
 
 /// The longest 95th-percentile wait among these transitions, rounded up to whole days, hours, minutes or seconds.
 fn longest(dfg: &[types::Edge], from: &str, ways: &[(&str, u64)]) -> Option<String> {
-    let waits =
-        dfg.iter().filter(|edge| edge.from == from && ways.iter().any(|way| way.0 == edge.to));
-    let seconds = waits.filter_map(|edge| edge.timings.p95).fold(0.0, f64::max);
+    let seconds = dfg
+        .iter()
+        .filter(|edge| edge.from == from && ways.iter().any(|way| way.0 == edge.to))
+        .filter_map(|edge| edge.timings.p95)
+        .fold(0.0, f64::max);
     let units = [(86_400.0, "d"), (3_600.0, "h"), (60.0, "m"), (1.0, "s")];
     let (each, unit) = units.into_iter().find(|(each, _)| seconds >= *each)?;
     // Round an exact value up too, so that a signal at exactly the percentile arrives before the timeout.
@@ -265,8 +278,8 @@ fn names<'a>(activities: &[&'a str]) -> BTreeMap<&'a str, String> {
                 begin + &ending
             }
         };
-        let name = (1..).map(numbered).find(|name: &String| !taken.contains(name));
-        let name = name.unwrap_or_default();
+        let name =
+            (1..).map(numbered).find(|name: &String| !taken.contains(name)).unwrap_or_default();
         taken.insert(name.clone());
         names.insert(*activity, name);
     }

@@ -230,15 +230,26 @@ impl Filter {
     /// The activity names that this filter and its nested filters mention.
     pub fn names(&self) -> Vec<&String> {
         let lists = [&self.has, &self.lacks, &self.repeats, &self.begins, &self.ends, &self.path];
-        let event = self.event.iter();
-        let event = event.flat_map(|one| one.is.iter().chain(&one.next));
-        let event = event.filter(|name| *name != END);
-        let pairs = self.directly.iter().chain(&self.later);
-        let pairs = pairs.flat_map(|Pair(from, to)| from.iter().chain(to));
+        let event = self
+            .event
+            .iter()
+            .flat_map(|one| one.is.iter().chain(&one.next))
+            .filter(|name| *name != END);
+        let pairs = self
+            .directly
+            .iter()
+            .chain(&self.later)
+            .flat_map(|Pair(from, to)| from.iter().chain(to));
         let steps = self.steps().flat_map(EventFilter::names);
         let inner = self.any.iter().chain(self.not.as_deref());
-        let own = lists.into_iter().flatten().chain(pairs).chain(steps);
-        own.chain(event).chain(inner.flat_map(Filter::names)).collect()
+        lists
+            .into_iter()
+            .flatten()
+            .chain(pairs)
+            .chain(steps)
+            .chain(event)
+            .chain(inner.flat_map(Filter::names))
+            .collect()
     }
 
     /// This filter and all that are nested in it.
@@ -277,8 +288,11 @@ impl Filter {
             all.push(Box::new(move |case| test.holds_anywhere(case)));
         }
         if !self.any.is_empty() {
-            let ways = self.any.iter().map(|f| f.conditions(scope, depth + 1));
-            let ways: Vec<Vec<Condition>> = ways.collect::<Result<_, _>>()?;
+            let ways: Vec<Vec<Condition>> = self
+                .any
+                .iter()
+                .map(|f| f.conditions(scope, depth + 1))
+                .collect::<Result<_, _>>()?;
             all.push(Box::new(move |case| ways.iter().any(|way| way.iter().all(|c| c(case)))));
         }
         if let Some(not) = &self.not {
@@ -298,9 +312,11 @@ impl Filter {
             all.push(Box::new(move |case| !case.activities.iter().any(|a| lacks[*a as usize])));
         }
         if !self.repeats.is_empty() {
-            let repeated =
-                (0..).zip(chosen(log, &self.repeats)).filter(|(_, is_chosen)| *is_chosen);
-            let repeated: Vec<Activity> = repeated.map(|(activity, _)| activity).collect();
+            let repeated: Vec<Activity> = (0..)
+                .zip(chosen(log, &self.repeats))
+                .filter(|(_, is_chosen)| *is_chosen)
+                .map(|(activity, _)| activity)
+                .collect();
             all.push(Box::new(move |case| {
                 repeated.iter().any(|wanted| {
                     let times = case.activities.iter().filter(|a| *a == wanted);
@@ -360,8 +376,7 @@ impl Filter {
             let to = chosen(log, to);
             let wait = wait.clone();
             all.push(Box::new(move |case| {
-                let mut pairs = case.activities.windows(2).zip(case.times.windows(2));
-                pairs.any(|(two, times)| {
+                case.activities.windows(2).zip(case.times.windows(2)).any(|(two, times)| {
                     from[two[0] as usize]
                         && to[two[1] as usize]
                         && wait.contains(&(times[1] - times[0]))

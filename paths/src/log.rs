@@ -159,8 +159,9 @@ impl Log {
         values: Arc<Values>,
         cases: Arc<Cases>,
     ) -> Log {
-        let all = activities.numbers.iter();
-        let mut names: Vec<(Box<str>, Option<Activity>)> = all
+        let mut names: Vec<(Box<str>, Option<Activity>)> = activities
+            .numbers
+            .iter()
             .filter(|(_, number)| cases.is_used(**number))
             .map(|(name, number)| (name.clone(), Some(*number)))
             .chain([(START.into(), None), (END.into(), None)])
@@ -172,8 +173,9 @@ impl Log {
                 numbers[*stored as usize] = sorted;
             }
         }
-        let aliases = activities.aliases.iter();
-        let others = aliases
+        let others = activities
+            .aliases
+            .iter()
             .filter(|(_, number)| cases.is_used(**number))
             .map(|(name, number)| (name.clone(), numbers[*number as usize]))
             .collect();
@@ -268,8 +270,7 @@ impl Log {
 
     /// The column of a property, by its [`crate::Property::key`], for [`CaseId::values`] and [`Case::value`].
     pub fn variable(&self, name: &str) -> Option<usize> {
-        let mut variables = self.variables.iter();
-        variables.find_map(|(known, at)| (known == name).then_some(*at))
+        self.variables.iter().find_map(|(known, at)| (known == name).then_some(*at))
     }
 
     /// The text of every property value, in order of its number. Number 0 means unknown, and is empty.

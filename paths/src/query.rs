@@ -393,8 +393,7 @@ impl Model {
 
     pub(crate) fn names(&self) -> BTreeSet<&str> {
         let pairs = self.edges.iter().flat_map(|(from, to)| [from, to]);
-        let names = self.starts.iter().chain(&self.ends).chain(pairs);
-        names.map(String::as_str).collect()
+        self.starts.iter().chain(&self.ends).chain(pairs).map(String::as_str).collect()
     }
 }
 

@@ -245,8 +245,7 @@ fn is_in_all(name: &str, query: &Query) -> bool {
 
 /// All paths, the most frequent first, and how many cases took each.
 pub(crate) fn paths(log: &Log) -> Vec<(Vec<Activity>, u64)> {
-    let variants = variants::Variants::new(log).all.into_iter();
-    variants.map(|v| (v.path.into_vec(), v.cases)).collect()
+    variants::Variants::new(log).all.into_iter().map(|v| (v.path.into_vec(), v.cases)).collect()
 }
 
 /// Computes one report, or returns `None` if the query lacks what it needs.

@@ -20,8 +20,7 @@ impl TryFrom<String> for Moment {
     type Error = String;
 
     fn try_from(text: String) -> Result<Moment, String> {
-        let exact = text.parse().map(Moment::Exact);
-        exact.or_else(|_| text.parse().map(Moment::Local)).map_err(|_| {
+        text.parse().map(Moment::Exact).or_else(|_| text.parse().map(Moment::Local)).map_err(|_| {
             format!("{text:?}: expected a date such as 2026-11-22, or a time such as 2026-11-22T17:30:00+01:00")
         })
     }

@@ -177,8 +177,7 @@ mod tests {
     /// Builds a trace from these events, and returns it with the number of events dropped.
     fn trace(events: &[(Activity, i64)], most: usize) -> (Trace, usize) {
         let mut trace = Trace::default();
-        let lost = events.iter().map(|(a, time)| trace.insert(*a, *time, most));
-        let lost = lost.sum();
+        let lost = events.iter().map(|(a, time)| trace.insert(*a, *time, most)).sum();
         (trace, lost)
     }
 

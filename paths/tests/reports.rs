@@ -377,12 +377,17 @@ fn a_difference_is_named_where_it_is_more_than_chance() {
     assert_eq!(found["goal"]["share"], json!([0.8, 0.4]));
     assert_eq!(found["goal"]["differs"], true);
     let named = |rows: &Value, differs: &str, keys: &[&str]| -> Vec<String> {
-        let rows = rows.as_array().expect("rows").iter();
-        let rows = rows.filter(|row| row[differs] == true);
-        rows.map(|row| {
-            keys.iter().map(|key| row[key].as_str().expect("a name")).collect::<Vec<_>>().join(" ")
-        })
-        .collect()
+        rows.as_array()
+            .expect("rows")
+            .iter()
+            .filter(|row| row[differs] == true)
+            .map(|row| {
+                keys.iter()
+                    .map(|key| row[key].as_str().expect("a name"))
+                    .collect::<Vec<_>>()
+                    .join(" ")
+            })
+            .collect()
     };
     assert_eq!(named(&found["activities"], "differs", &["activity"]), ["buy", "call", "first"]);
     assert_eq!(named(&found["follows"], "wait_differs", &["from", "to"]), ["call buy"]);
@@ -434,8 +439,12 @@ fn a_table_has_the_periods_of_its_time_zone_and_one_place_for_the_rest() {
     };
     let keys = |columns: &str, zone: &str| -> Vec<Value> {
         let found = pivot(json!({ "rows": "activity", "columns": columns, "time_zone": zone }));
-        let columns = found["columns"].as_array().expect("columns").iter();
-        columns.map(|column| column["key"].clone()).collect()
+        found["columns"]
+            .as_array()
+            .expect("columns")
+            .iter()
+            .map(|column| column["key"].clone())
+            .collect()
     };
     assert_eq!(keys("month", "UTC"), ["2026-10", "2026-11", "2026-12"]);
     assert_eq!(keys("month", "Europe/Amsterdam"), ["2026-11", "2026-12"]);

@@ -37,8 +37,7 @@ pub fn hashed_text(row: &AuditRow) -> String {
 }
 
 fn netstrings<'a>(values: impl IntoIterator<Item = &'a String>) -> String {
-    let each = values.into_iter().map(|v| format!("{}:{v},", v.len()));
-    each.collect()
+    values.into_iter().map(|v| format!("{}:{v},", v.len())).collect()
 }
 
 /// The number and name of each field, by the full name of its message.
@@ -46,8 +45,8 @@ static FIELDS: LazyLock<HashMap<String, Vec<(u32, String)>>> = LazyLock::new(|| 
     let mut messages = HashMap::new();
     for file in FileDescriptorSet::decode(BARE_DESCRIPTORS).unwrap_or_default().file {
         for message in &file.message_type {
-            let fields = message.field.iter();
-            let fields = fields.map(|f| (f.number().unsigned_abs(), f.name().to_owned()));
+            let fields =
+                message.field.iter().map(|f| (f.number().unsigned_abs(), f.name().to_owned()));
             let name = format!("{}.{}", file.package(), message.name());
             messages.insert(name, fields.collect());
         }
@@ -59,9 +58,13 @@ static FIELDS: LazyLock<HashMap<String, Vec<(u32, String)>>> = LazyLock::new(|| 
 pub fn changed_fields<M: Name>(old: &M, new: &M) -> Vec<String> {
     let old = encoded_fields(old);
     let new = encoded_fields(new);
-    let fields = FIELDS.get(&M::full_name()).into_iter().flatten();
-    let changed = fields.filter(|(number, _)| old.get(number) != new.get(number));
-    changed.map(|(_, name)| name.clone()).collect()
+    FIELDS
+        .get(&M::full_name())
+        .into_iter()
+        .flatten()
+        .filter(|(number, _)| old.get(number) != new.get(number))
+        .map(|(_, name)| name.clone())
+        .collect()
 }
 
 fn encoded_fields(message: &impl Message) -> BTreeMap<u32, Vec<u8>> {

@@ -109,8 +109,8 @@ mod tests {
         ] {
             assert_eq!(PeerError::of(text), expected, "{text}");
         }
-        let bounce = RelayRefusal::of("smtp://mail:25: RCPT TO was refused: 550 no such user");
-        let bounce = bounce.map(|found| (found.of_recipient, found.code, found.reply));
+        let bounce = RelayRefusal::of("smtp://mail:25: RCPT TO was refused: 550 no such user")
+            .map(|found| (found.of_recipient, found.code, found.reply));
         assert_eq!(bounce, Some((true, 550, "no such user")));
         assert_eq!(RelayRefusal::of("MAIL FROM was refused: 550 no"), None);
     }

@@ -84,8 +84,11 @@ fn count(
             let (content, after) = rest.split_at_checked(length).ok_or(Stop::Malformed)?;
             match &field.content {
                 Content::Message(name) => {
-                    let inner = SCHEMAS.messages.get(name).filter(|_| depth <= MAX_DEPTH);
-                    let inner = inner.ok_or(Stop::Malformed)?;
+                    let inner = SCHEMAS
+                        .messages
+                        .get(name)
+                        .filter(|_| depth <= MAX_DEPTH)
+                        .ok_or(Stop::Malformed)?;
                     count(inner, rest, after.len(), depth + 1, total)
                         .map_err(|stop| within(&field.name, stop))?;
                 }

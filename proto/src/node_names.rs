@@ -23,8 +23,12 @@ pub struct NodeNames(BTreeMap<u64, String>);
 impl NodeNames {
     /// The names of the nodes in a status.
     pub fn of(status: &v1::ClusterStatus) -> NodeNames {
-        let nodes = status.nodes.iter().filter_map(|node| node.info.as_ref());
-        nodes.map(|node| (node.id, node.name.clone())).collect()
+        status
+            .nodes
+            .iter()
+            .filter_map(|node| node.info.as_ref())
+            .map(|node| (node.id, node.name.clone()))
+            .collect()
     }
 
     /// A node's name, which is empty if it is unknown.

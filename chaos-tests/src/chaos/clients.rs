@@ -344,13 +344,12 @@ impl Worker {
         let of = self.own_customer();
         let (customer, signal) = self.signal(of);
         let client = self.shared.client(self.which, &mut self.chance);
-        let sent = self.shared.send(self.which, client, customer, signal.clone(), false);
-        let answer = sent.await.await;
+        let answer =
+            self.shared.send(self.which, client, customer, signal.clone(), false).await.await;
         // Resend half of the signals with an unknown outcome, through a random client.
         if matches!(answer, Answer::Unknown(_)) && self.chance.random_ratio(1, 2) {
             let (which, client) = self.any_client();
-            let sent = self.shared.send(which, client, customer, signal, false);
-            sent.await.await;
+            self.shared.send(which, client, customer, signal, false).await.await;
         }
     }
 
@@ -372,11 +371,9 @@ impl Worker {
         let of = self.own_customer();
         let (customer, signal) = self.signal(of);
         let client = self.shared.client(self.which, &mut self.chance);
-        let one = self.shared.send(self.which, client, customer, signal.clone(), false);
-        let one = one.await;
+        let one = self.shared.send(self.which, client, customer, signal.clone(), false).await;
         let (which, client) = self.any_client();
-        let other = self.shared.send(which, client, customer, signal, false);
-        let other = other.await;
+        let other = self.shared.send(which, client, customer, signal, false).await;
         tokio::join!(one, other);
     }
 
@@ -390,8 +387,7 @@ impl Worker {
         };
         if let Some((customer, signal)) = given {
             let (which, client) = self.any_client();
-            let sent = self.shared.send(which, client, customer, signal, false);
-            sent.await.await;
+            self.shared.send(which, client, customer, signal, false).await.await;
         }
     }
 
@@ -405,8 +401,7 @@ impl Worker {
             signal.data_bytes(format!("{{\"much\":\"{}\"}}", "x".repeat(300 << 10)))
         };
         let client = self.shared.client(self.which, &mut self.chance);
-        let sent = self.shared.send(self.which, client, customer, wrong, true);
-        sent.await.await;
+        self.shared.send(self.which, client, customer, wrong, true).await.await;
     }
 
     async fn look(&mut self) {

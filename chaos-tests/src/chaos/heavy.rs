@@ -262,8 +262,10 @@ fn damage(data: &Path, draw: &Draw) -> Result<String> {
     let files = files(data)?;
     // Choose the store first, so that one with many small files does not crowd out the others.
     let kind = |path: &PathBuf| {
-        let below = path.strip_prefix(data).ok();
-        below.and_then(|p| p.components().next()).map(|c| c.as_os_str().to_owned())
+        path.strip_prefix(data)
+            .ok()
+            .and_then(|p| p.components().next())
+            .map(|c| c.as_os_str().to_owned())
     };
     let mut kinds: Vec<_> = files.iter().map(kind).collect();
     kinds.dedup();
@@ -324,10 +326,13 @@ mod tests {
                 lasts: Duration::ZERO,
             };
             let outcome = damage(folder.path(), &draw)?;
-            let differ = whole.iter().filter(|(name, size)| {
-                std::fs::read(folder.path().join(name)).ok() != Some(vec![7; *size])
-            });
-            let differ: Vec<&str> = differ.map(|(name, _)| *name).collect();
+            let differ: Vec<&str> = whole
+                .iter()
+                .filter(|(name, size)| {
+                    std::fs::read(folder.path().join(name)).ok() != Some(vec![7; *size])
+                })
+                .map(|(name, _)| *name)
+                .collect();
             assert!(differ.len() == 1 && outcome.starts_with(differ[0]), "{outcome}: {differ:?}");
             assert_ne!(differ[0], "lock");
         }

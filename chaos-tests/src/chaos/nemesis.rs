@@ -34,8 +34,12 @@ pub struct Finding {
 /// Formats an error without the nodes' logs, which are kept in their directories.
 pub fn brief(error: &anyhow::Error) -> String {
     let whole = format!("{error:#}");
-    let lines = whole.lines().filter(|l| !l.starts_with("  | ") && !l.starts_with("place "));
-    lines.filter(|l| !l.is_empty()).collect::<Vec<_>>().join(" ")
+    whole
+        .lines()
+        .filter(|l| !l.starts_with("  | ") && !l.starts_with("place "))
+        .filter(|l| !l.is_empty())
+        .collect::<Vec<_>>()
+        .join(" ")
 }
 
 /// A fault that was injected.

@@ -44,9 +44,12 @@ impl Cluster {
             Ok(metrics.contains("\nsojourn_history_checks_total 1\n").then_some(()))
         })
         .await?;
-        let mut nodes = self.status(place).await?.nodes.into_iter();
-        let own =
-            nodes.find(|node| node.info.as_ref().is_some_and(|info| info.id == self.id(place)));
+        let own = self
+            .status(place)
+            .await?
+            .nodes
+            .into_iter()
+            .find(|node| node.info.as_ref().is_some_and(|info| info.id == self.id(place)));
         let damage = own.context("the node does not list itself")?.history_damage;
         Ok((!damage.is_empty()).then_some(damage))
     }

@@ -9,8 +9,9 @@ impl Addresses {
     /// Picks free ports in advance, for tests that must know a server's addresses before it starts.
     pub fn fixed() -> Result<Addresses> {
         let any = Addresses::free().grpc;
-        let taken = [(); 3].map(|()| std::net::TcpListener::bind(any));
-        let [grpc, http, peer] = taken.map(|listener| listener?.local_addr());
+        let [grpc, http, peer] = [(); 3]
+            .map(|()| std::net::TcpListener::bind(any))
+            .map(|listener| listener?.local_addr());
         Ok(Addresses { grpc: grpc?, http: http?, peer: peer? })
     }
 }

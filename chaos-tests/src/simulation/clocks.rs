@@ -122,10 +122,11 @@ impl Simulation {
         let quorum = Quorum { start: majority, change: majority };
         let running = self.nodes.values().filter(|node| node.runs() && node.paused_until.is_none());
         for node in running.clone() {
-            let peers = running
+            let samples: Vec<Sample> = running
                 .clone()
-                .filter(|peer| peer.id != node.id && self.net.connects(node.id, peer.id));
-            let samples: Vec<Sample> = peers.map(|peer| peer.clocks.sample(now)).collect();
+                .filter(|peer| peer.id != node.id && self.net.connects(node.id, peer.id))
+                .map(|peer| peer.clocks.sample(now))
+                .collect();
             let clocks = &node.clocks;
             clocks.trust.lock().compare(clocks.read(now), &samples, quorum);
             clocks.publish(now);

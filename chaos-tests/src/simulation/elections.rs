@@ -39,9 +39,9 @@ impl Simulation {
 
     /// Every replica's term and role. An owner's role includes its epoch, so even a brief loss of ownership shows.
     fn roles(&self, groups: &[GroupId]) -> Vec<(u64, Role)> {
-        let replicas =
-            groups.iter().flat_map(|id| self.nodes.values().filter_map(|node| node.replica(*id)));
-        replicas
+        groups
+            .iter()
+            .flat_map(|id| self.nodes.values().filter_map(|node| node.replica(*id)))
             .map(|replica| (replica.group.term(), replica.group.role().borrow().clone()))
             .collect()
     }

@@ -149,8 +149,12 @@ impl Cut for ListCut {
     fn before(&mut self, manifest: &[u8]) -> Result<(), String> {
         let mut state = self.state.lock();
         let after = (Bound::Excluded(self.at), Bound::Unbounded);
-        let later = state.waiting.range(after).next().map(|(at, _)| *at);
-        let rest = later.map_or_else(BTreeMap::new, |at| state.waiting.split_off(&at));
+        let rest = state
+            .waiting
+            .range(after)
+            .next()
+            .map(|(at, _)| *at)
+            .map_or_else(BTreeMap::new, |at| state.waiting.split_off(&at));
         let done = std::mem::replace(&mut state.waiting, rest);
         let mut now = self.chronicle.now.lock();
         now.lines.extend(done);
@@ -247,8 +251,8 @@ impl Machine for List {
             _ => {
                 let (list, ids) = rest.split_at_checked(8).ok_or("a list without a number")?;
                 let [list] = numbers(list).ok_or("a list without a number")?;
-                let ids = ids.chunks(8).map(numbers::<1>);
-                let ids: Option<Vec<u64>> = ids.map(|id| id.map(|[id]| id)).collect();
+                let ids: Option<Vec<u64>> =
+                    ids.chunks(8).map(numbers::<1>).map(|id| id.map(|[id]| id)).collect();
                 let ids = ids.ok_or("a list that ends early")?;
                 state.lists.lists.insert(list, ids);
             }

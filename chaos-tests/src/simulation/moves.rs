@@ -78,8 +78,9 @@ impl Simulation {
         if self.moves.under_way.contains_key(&group) {
             return;
         }
-        let owner = self.nodes.get(&owner).and_then(|n: &Node| n.replica(group));
-        let Some(members) = owner.map(|r| r.group.members()) else {
+        let Some(members) =
+            self.nodes.get(&owner).and_then(|n: &Node| n.replica(group)).map(|r| r.group.members())
+        else {
             return;
         };
         if members.changing || !members.learners.is_empty() {

@@ -82,10 +82,8 @@ pub fn set(plan: &mut Plan, (name, number): Setting) {
 
 /// Smaller values to try for one parameter, in ascending order.
 fn candidates(plan: &Plan, name: &'static str) -> Vec<u64> {
-    let halves = |from: u64, least: u64| {
-        let halved = (1..=3).rev().map(|n| from >> n);
-        halved.filter(|n| *n >= least).collect()
-    };
+    let halves =
+        |from: u64, least: u64| (1..=3).rev().map(|n| from >> n).filter(|n| *n >= least).collect();
     match name {
         "write_takes" => vec![400],
         "nodes" => vec![3],

@@ -38,8 +38,10 @@ pub async fn send(client: &Client, signal: Signal) -> Result<Receipt> {
 
 /// Publishes a journey, and fails unless it is live on every shard.
 pub async fn publish(client: &Client, text: &str) -> Result<()> {
-    let published = client.publish(text, "story").await;
-    let published = published.with_context(|| format!("publishing through {}", client.server()))?;
+    let published = client
+        .publish(text, "story")
+        .await
+        .with_context(|| format!("publishing through {}", client.server()))?;
     if !published.live {
         bail!("{} is not live: {:?}", published.journey, published.lagging);
     }

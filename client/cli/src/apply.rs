@@ -168,10 +168,13 @@ async fn check_directory(
         actor: args.by.name(),
         note: args.note.as_deref().unwrap_or_default(),
     };
-    let checked = check(&client, objects, &steps, args, on_drift).await;
-    let mut plan = checked.map_err(|error| match error.code() {
-        Code::Unsupported => CliError::no("the server runs a release without `apply`; upgrade it"),
-        _ => CliError::reading(error),
+    let mut plan = check(&client, objects, &steps, args, on_drift).await.map_err(|error| {
+        match error.code() {
+            Code::Unsupported => {
+                CliError::no("the server runs a release without `apply`; upgrade it")
+            }
+            _ => CliError::reading(error),
+        }
     })?;
     if plan.changes.iter().any(|c| c.action == Some(Action::Delete)) {
         // Skipped files become errors, because one of them may define an object that --prune is about to delete.
@@ -241,8 +244,7 @@ async fn execute(
             Ok(warnings) => {
                 statuses.push(Status::Applied);
                 let is_told = |new: &Problem| {
-                    let mut told = plan.problems.iter();
-                    told.any(|old| old.path == new.path && old.detail == new.detail)
+                    plan.problems.iter().any(|old| old.path == new.path && old.detail == new.detail)
                 };
                 let news = Vec::from_iter(warnings.into_iter().filter(|new| !is_told(new)));
                 plan.problems.extend(news);
@@ -283,8 +285,10 @@ async fn record(
     statuses: &[Status],
     actor: &str,
 ) -> Result<(), Error> {
-    let results = plan.changes.iter().zip(statuses);
-    let pending: BTreeSet<_> = results
+    let pending: BTreeSet<_> = plan
+        .changes
+        .iter()
+        .zip(statuses)
         .filter(|(_, status)| **status != Status::Applied)
         .map(|(change, _)| change.key.clone())
         .collect();

@@ -104,8 +104,7 @@ pub(super) async fn run(
             output.missing(&listed.missing_shards);
         }
         AudienceCommand::Show(args) => {
-            let found = client.audience(&args.name).await;
-            let found = found.map_err(CliError::reading)?;
+            let found = client.audience(&args.name).await.map_err(CliError::reading)?;
             print::audience(&found.audience.unwrap_or_default(), output);
             output.missing(&found.missing_shards);
         }
@@ -183,8 +182,10 @@ async fn wait_until_ready(
 }
 
 async fn members(client: &Client, name: &str, output: &mut Output) -> Result<(), CliError> {
-    let started = client.start_download(v1::DownloadList::AudienceMembers, name).await;
-    started.map_err(CliError::reading)?;
+    client
+        .start_download(v1::DownloadList::AudienceMembers, name)
+        .await
+        .map_err(CliError::reading)?;
     let attributes = output.json();
     let fetch = |page_token| {
         client.audience_members(v1::ListAudienceMembersRequest {

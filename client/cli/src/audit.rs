@@ -240,8 +240,7 @@ async fn export(
     let mut responses = std::pin::pin!(responses.map_err(CliError::reading)?);
     let name = path.as_ref().map_or("the export".to_owned(), |p| p.display().to_string());
     let failed = |error: std::io::Error| CliError::no(format!("cannot write {name}: {error}"));
-    let file = path.as_ref().map(std::fs::File::create).transpose();
-    let mut file = file.map_err(failed)?;
+    let mut file = path.as_ref().map(std::fs::File::create).transpose().map_err(failed)?;
     let mut lines = 0_usize;
     while let Some(response) = responses.next().await {
         let text = response.map_err(CliError::reading)?.lines;

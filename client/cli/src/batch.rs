@@ -250,8 +250,10 @@ pub(crate) async fn start(
     if let Some(id) = &args.command_id {
         command.id.clone_from(id);
     }
-    let started = client.start_batch(&spec, &command).await;
-    let started = started.map_err(|error| CliError::of_command(error, &command.id))?;
+    let started = client
+        .start_batch(&spec, &command)
+        .await
+        .map_err(|error| CliError::of_command(error, &command.id))?;
     let batch = started.batch.unwrap_or_default();
     let number = batch.number;
     if started.content_differs {
@@ -320,9 +322,10 @@ async fn results(
     args: &ResultsArgs,
     output: &mut Output,
 ) -> Result<Exit, CliError> {
-    let started =
-        client.start_download(v1::DownloadList::BatchResults, &args.number.to_string()).await;
-    started.map_err(CliError::reading)?;
+    client
+        .start_download(v1::DownloadList::BatchResults, &args.number.to_string())
+        .await
+        .map_err(CliError::reading)?;
     let outcome = args.outcome.map(OutcomeArg::wire);
     let fetch =
         |token: String| async move { client.batch_results(args.number, outcome, &token).await };

@@ -216,8 +216,9 @@ async fn preview(
     content: v1::BroadcastContent,
     output: &mut Output,
 ) -> Result<Exit, CliError> {
-    let preview = when_ready(output, || client.preview_broadcast(content.clone())).await;
-    let preview = preview.map_err(CliError::reading)?;
+    let preview = when_ready(output, || client.preview_broadcast(content.clone()))
+        .await
+        .map_err(CliError::reading)?;
     let counts = preview.reach.unwrap_or_default();
     for warning in &preview.warnings {
         output.talk(format_args!("warning: {warning}"));

@@ -252,8 +252,10 @@ pub(super) async fn run(
         }
         ClusterCommand::Locate(args) => locate::run(&client, &args, output).await?,
         ClusterCommand::Plan(args) => {
-            let plan = client.cluster_plan(&args.wishes(&client).await?).await;
-            let plan = plan.map_err(CliError::reading)?;
+            let plan = client
+                .cluster_plan(&args.wishes(&client).await?)
+                .await
+                .map_err(CliError::reading)?;
             if output.json() {
                 output.value(&json::plan(&plan));
             } else {
@@ -313,8 +315,7 @@ pub(super) async fn run(
             return control(&client, &args, Control::Cancel, output).await;
         }
         ClusterCommand::Verify(args) => {
-            let answer = client.cluster_verify(&args.shard).await;
-            let answer = answer.map_err(CliError::reading)?;
+            let answer = client.cluster_verify(&args.shard).await.map_err(CliError::reading)?;
             if output.json() {
                 output.value(&json::verify(&answer));
             } else {

@@ -28,14 +28,15 @@ impl CredentialArgs {
         let files = self.credential.into_iter().map(|(name, file)| (name, String::new(), file));
         let variables =
             self.credential_env.into_iter().map(|(name, env)| (name, env, String::new()));
-        let all = files.chain(variables);
-        all.map(|(name, env, file)| v1::EndpointCredential { name, env, file }).collect()
+        files
+            .chain(variables)
+            .map(|(name, env, file)| v1::EndpointCredential { name, env, file })
+            .collect()
     }
 }
 
 pub(super) fn to_json(credentials: &[v1::EndpointCredential]) -> Value {
-    let all = credentials.iter();
-    all.map(|c| json!({ "name": c.name, "env": c.env, "file": c.file })).collect()
+    credentials.iter().map(|c| json!({ "name": c.name, "env": c.env, "file": c.file })).collect()
 }
 
 /// The file, or `$VARIABLE`.

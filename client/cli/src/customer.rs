@@ -143,8 +143,10 @@ pub(super) async fn run(
             find(&found.map_err(CliError::reading)?, output);
         }
         CustomerCommand::Show(args) => {
-            let customer = client.customer(&args.customer, Read::default()).await;
-            let customer = customer.map_err(CliError::reading)?;
+            let customer = client
+                .customer(&args.customer, Read::default())
+                .await
+                .map_err(CliError::reading)?;
             if output.json() {
                 output.value(&json::customer(&customer));
             } else {
@@ -201,8 +203,7 @@ async fn set_consent(
 }
 
 fn identifiers(identifiers: &[v1::Identifier]) -> String {
-    let shown = identifiers.iter().map(|i| show::identifier(Some(i)));
-    shown.collect::<Vec<_>>().join(", ")
+    identifiers.iter().map(|i| show::identifier(Some(i))).collect::<Vec<_>>().join(", ")
 }
 
 fn find(found: &v1::FindCustomersResponse, output: &mut Output) {

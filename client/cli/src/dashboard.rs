@@ -64,9 +64,8 @@ pub struct PeriodArgs {
 }
 
 fn selection(text: &str) -> Result<DashboardSelection, &'static str> {
-    let parts = text.split_once('=');
     let (title, value) =
-        parts.ok_or("expected a filter's title and a value, such as Country=NL")?;
+        text.split_once('=').ok_or("expected a filter's title and a value, such as Country=NL")?;
     Ok(DashboardSelection { title: title.to_owned(), values: vec![value.to_owned()] })
 }
 
@@ -147,8 +146,10 @@ pub(super) async fn run(
         }
         DashboardCommand::Show(args) => {
             let dashboards = client.dashboards().await.map_err(CliError::reading)?;
-            let found = dashboards.iter().find(|one| one.name == args.name);
-            let found = found.ok_or_else(|| missing(&args.name))?;
+            let found = dashboards
+                .iter()
+                .find(|one| one.name == args.name)
+                .ok_or_else(|| missing(&args.name))?;
             if output.json() {
                 output.value(&print::dashboard_json(found))
             } else {
@@ -157,8 +158,10 @@ pub(super) async fn run(
         }
         DashboardCommand::Put(args) => {
             let text = read(&args.file)?;
-            let saved = client.put_dashboard(&text, None, args.actor.name()).await;
-            let saved = saved.map_err(|e| in_file(&args.file, &e).unwrap_or_else(|| e.into()))?;
+            let saved = client
+                .put_dashboard(&text, None, args.actor.name())
+                .await
+                .map_err(|e| in_file(&args.file, &e).unwrap_or_else(|| e.into()))?;
             let dashboard = saved.dashboard.unwrap_or_default();
             if output.json() {
                 output.value(&print::dashboard_json(&dashboard))
@@ -178,14 +181,14 @@ pub(super) async fn run(
                 time_zone: args.when.time_zone.unwrap_or_default(),
                 filters: args.when.filter,
             };
-            let result = patient.run_dashboard(request).await;
-            let result = result.map_err(|error| {
-                let located = args.file.as_deref().and_then(|file| in_file(file, &error));
-                located.unwrap_or_else(|| CliError::reading(error))
+            let result = patient.run_dashboard(request).await.map_err(|error| {
+                args.file
+                    .as_deref()
+                    .and_then(|file| in_file(file, &error))
+                    .unwrap_or_else(|| CliError::reading(error))
             })?;
             print::result(&result, output);
-            let failed = result.cards.iter().filter(|card| !card.error.is_empty());
-            let failed = failed.count();
+            let failed = result.cards.iter().filter(|card| !card.error.is_empty()).count();
             let all = result.cards.len();
             if failed > 0 {
                 let text = format!("{failed} of {all} cards could not be computed");
@@ -216,16 +219,15 @@ pub(super) async fn run(
                 time_zone: args.time_zone.unwrap_or_default(),
                 ..Default::default()
             };
-            let set = client.schedule_dashboard(&args.name, Some(schedule), args.actor.name());
-            let set = set.await?;
+            let set =
+                client.schedule_dashboard(&args.name, Some(schedule), args.actor.name()).await?;
             print::schedule(&set.schedule.unwrap_or_default(), output);
             if !set.warning.is_empty() {
                 email::warn(&[set.warning], output);
             }
         }
         DashboardCommand::Unschedule(args) => {
-            let removed = client.schedule_dashboard(&args.name, None, args.actor.name());
-            removed.await?;
+            client.schedule_dashboard(&args.name, None, args.actor.name()).await?;
             output.talk(format_args!("dashboard {} is not emailed", args.name));
         }
         DashboardCommand::Delete(args) => {

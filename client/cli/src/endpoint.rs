@@ -194,8 +194,8 @@ fn describe(
         CliError::no(format!("there is no endpoint {name}; `sojourn endpoint list` shows them"))
     })?;
     let state = all.states.iter().find(|s| s.name == *name);
-    let operations = all.operations.iter().filter(|op| op.endpoint == *name);
-    let operations: Vec<_> = operations.cloned().collect();
+    let operations: Vec<_> =
+        all.operations.iter().filter(|op| op.endpoint == *name).cloned().collect();
     if output.json() {
         let mut value = json::endpoint_state(endpoint, state);
         value["operations"] = operations_json(&operations);
@@ -222,10 +222,16 @@ pub(super) fn operations_table(operations: &[v1::EndpointOperation]) -> Table {
     let mut table =
         Table::new(&["operation", "inputs", "description"].map(|name| (name, Align::Left)));
     for operation in operations {
-        let inputs = operation.inputs.iter().map(|input| {
-            if input.optional { format!("[{}]", input.name) } else { input.name.clone() }
-        });
-        let inputs = inputs.collect::<Vec<_>>().join(" ");
+        let inputs = operation
+            .inputs
+            .iter()
+            .map(
+                |input| {
+                    if input.optional { format!("[{}]", input.name) } else { input.name.clone() }
+                },
+            )
+            .collect::<Vec<_>>()
+            .join(" ");
         table.row([operation.name.clone(), inputs, operation.description.clone()]);
     }
     table
@@ -319,16 +325,24 @@ pub(super) async fn waited_for(
     client: &sojourn_sdk::Client,
     execution: &v1::Execution,
 ) -> Vec<String> {
-    let actions = execution.owed.iter().filter_map(|o| o.action.as_ref());
-    let to: BTreeSet<&str> = actions.map(|a| a.to.as_str()).filter(|to| !to.is_empty()).collect();
+    let to: BTreeSet<&str> = execution
+        .owed
+        .iter()
+        .filter_map(|o| o.action.as_ref())
+        .map(|a| a.to.as_str())
+        .filter(|to| !to.is_empty())
+        .collect();
     if to.is_empty() {
         return Vec::new();
     }
     // The state is only extra information, so the command succeeds without it.
     let states = client.endpoint_states().await.unwrap_or_default().states;
-    let waiting = states.iter().filter(|s| to.contains(s.name.as_str()));
-    let waiting = waiting.filter(|s| s.breaker() != v1::Breaker::Closed);
-    waiting.map(|s| format!("endpoint   {}: {}", s.name, breaker(s))).collect()
+    states
+        .iter()
+        .filter(|s| to.contains(s.name.as_str()))
+        .filter(|s| s.breaker() != v1::Breaker::Closed)
+        .map(|s| format!("endpoint   {}: {}", s.name, breaker(s)))
+        .collect()
 }
 
 /// `closed`, or why nothing is sent, since when, and when the next attempt comes or what to do:

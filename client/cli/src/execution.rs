@@ -391,8 +391,10 @@ async fn list(
     let f = args.filter;
     if limit > 1_000 && f.customer.is_none() {
         let journey = f.journey.as_deref().unwrap_or_default();
-        let started = client.start_download(v1::DownloadList::Executions, journey);
-        started.await.map_err(CliError::reading)?;
+        client
+            .start_download(v1::DownloadList::Executions, journey)
+            .await
+            .map_err(CliError::reading)?;
     }
     let condition = v1::ExecutionFilter {
         r#where: f.whole_condition(),
@@ -484,8 +486,8 @@ async fn count(
     args: CountArgs,
     output: &mut Output,
 ) -> Result<Exit, CliError> {
-    let counted = client.count(args.filter.wire(), args.by_stage).await;
-    let counted = counted.map_err(CliError::reading)?;
+    let counted =
+        client.count(args.filter.wire(), args.by_stage).await.map_err(CliError::reading)?;
     for warning in &counted.warnings {
         output.talk(format_args!("warning: {warning}"));
     }

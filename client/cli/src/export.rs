@@ -191,8 +191,7 @@ impl Job {
     async fn start(&self) -> Result<v1::StartExportResponse, CliError> {
         let selection = self.selection.clone();
         let after = self.after.as_deref();
-        let started = self.client.start_export(selection, after).await;
-        started.map_err(CliError::reading)
+        self.client.start_export(selection, after).await.map_err(CliError::reading)
     }
 
     fn writer<W: Write + Send>(

@@ -98,8 +98,7 @@ pub(super) async fn run(
     match command {
         HookCommand::Put(args) => put::run(&args, &client, output).await?,
         HookCommand::List => {
-            let list = client.hooks_with_activity().await;
-            let list = list.map_err(CliError::reading)?;
+            let list = client.hooks_with_activity().await.map_err(CliError::reading)?;
             let hooks = list.hooks;
             let activity = list.activity;
             let activity = |name: &str| activity.get(name).copied().unwrap_or_default();
@@ -146,8 +145,7 @@ pub(super) async fn run(
         HookCommand::Events(args) => events::list(&args, &client, output).await?,
         HookCommand::Replay(args) => events::replay(&args, &client, output).await?,
         HookCommand::Discard(args) => {
-            let discarded = client.discard_hook_events(&args.name, args.actor.name());
-            let discarded = discarded.await?;
+            let discarded = client.discard_hook_events(&args.name, args.actor.name()).await?;
             if output.json() {
                 output.value(&json!({ "discarded": discarded }))
             } else {
@@ -155,8 +153,7 @@ pub(super) async fn run(
             }
         }
         HookCommand::Renew(args) => {
-            let renewed = client.renew_hook(&args.name, args.now, args.actor.name());
-            let renewed = renewed.await?;
+            let renewed = client.renew_hook(&args.name, args.now, args.actor.name()).await?;
             let (field, noun) = if renewed.contains("://") {
                 ("address", "address")
             } else {
@@ -195,10 +192,12 @@ fn customer(hook: &Hook) -> String {
         Some(key) => segment::identifier_names(key).join(" "),
         None if hook.form.is_some() => "email".to_owned(),
         None if !hook.document.is_empty() => "(in the document)".to_owned(),
-        None => {
-            let each = hook.customer.iter().map(|i| format!("{}={}", i.name, i.value));
-            each.collect::<Vec<_>>().join(" ")
-        }
+        None => hook
+            .customer
+            .iter()
+            .map(|i| format!("{}={}", i.name, i.value))
+            .collect::<Vec<_>>()
+            .join(" "),
     }
 }
 
@@ -239,8 +238,7 @@ fn print_failures(failures: &[Delivery], output: &mut Output) {
     for delivery in failures {
         let at = show::time(Some(delivery.at));
         if delivery.events.is_empty() {
-            let outcome = delivery.counts.last().map(|c| c.outcome.clone());
-            let outcome = outcome.unwrap_or_default();
+            let outcome = delivery.counts.last().map(|c| c.outcome.clone()).unwrap_or_default();
             let said = plain(&delivery.said);
             table.row([at.clone(), String::new(), outcome, String::new(), said]);
         }
@@ -298,8 +296,12 @@ fn print(found: &GetHookResponse, output: &mut Output) {
         output.talk("no deliveries since the nodes started");
         return;
     }
-    let counts = found.counts.iter().map(|c| format!("{} {}", c.count, c.outcome));
-    let counts = counts.collect::<Vec<_>>().join(", ");
+    let counts = found
+        .counts
+        .iter()
+        .map(|c| format!("{} {}", c.count, c.outcome))
+        .collect::<Vec<_>>()
+        .join(", ");
     if !counts.is_empty() {
         output.talk(format_args!("since the nodes started: {counts}"));
     }

@@ -142,8 +142,12 @@ async fn show_settings(client: &Client, output: &mut Output) -> Result<(), CliEr
                 ("ignored values", Align::Left),
             ]);
             for (rank, name) in (1..).zip(&settings.names) {
-                let ignored = settings.ignored.iter().filter(|i| i.name == *name);
-                let ignored: Vec<&str> = ignored.map(|i| i.value.as_str()).collect();
+                let ignored: Vec<&str> = settings
+                    .ignored
+                    .iter()
+                    .filter(|i| i.name == *name)
+                    .map(|i| i.value.as_str())
+                    .collect();
                 let is_shared = settings.shared.contains(name);
                 table.row([
                     show::count(rank),

@@ -114,8 +114,10 @@ pub(super) async fn run(
         client.require_history().await.map_err(CliError::reading)?;
     }
     if args.wake_at_most.is_some() {
-        let checked = client.require_feature(Feature::HistoryWake, "wake executions");
-        checked.await.map_err(CliError::reading)?;
+        client
+            .require_feature(Feature::HistoryWake, "wake executions")
+            .await
+            .map_err(CliError::reading)?;
     }
     if is_contact_list(&mapping) {
         output.talk(
@@ -309,8 +311,12 @@ async fn send(
     if let Some(resume) = resume.as_ref().filter(|r| r.state.rows > 0) {
         summaries = vec![go_on(resume, source, output)?];
     }
-    let names = batch.files.iter().filter_map(|path| path.file_name());
-    let names: Vec<_> = names.map(|name| name.to_string_lossy()).collect();
+    let names: Vec<_> = batch
+        .files
+        .iter()
+        .filter_map(|path| path.file_name())
+        .map(|name| name.to_string_lossy())
+        .collect();
     let name = names.join(", ");
     let (size, counter) = source.extent();
     let visible = output.terminal() && !output.json();

@@ -68,8 +68,12 @@ pub(super) async fn run(
             let id = match args.id {
                 Some(id) => id,
                 None => {
-                    let newest = list(&client, "", 1).await?.messages.pop();
-                    newest.ok_or_else(|| CliError::no("the inbox is empty"))?.id
+                    list(&client, "", 1)
+                        .await?
+                        .messages
+                        .pop()
+                        .ok_or_else(|| CliError::no("the inbox is empty"))?
+                        .id
                 }
             };
             let message = client.inbox_message(&id).await.map_err(CliError::reading)?;

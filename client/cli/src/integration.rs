@@ -219,8 +219,11 @@ fn describe(integration: &v1::Integration, output: &mut Output) {
     if !preset.settings.is_empty() {
         let mut settings = table(&["setting", "value", "description"]);
         for setting in &preset.settings {
-            let value = integration.settings.get(&setting.name).or(setting.default.as_ref());
-            let value = value.map_or("-", String::as_str);
+            let value = integration
+                .settings
+                .get(&setting.name)
+                .or(setting.default.as_ref())
+                .map_or("-", String::as_str);
             settings.row([setting.name.as_str(), value, setting.description.as_str()]);
         }
         output.data(format_args!("\n{settings}"));

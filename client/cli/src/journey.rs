@@ -223,8 +223,9 @@ pub(super) async fn run(
         JourneyCommand::Graph(args) => graph(&args, global, output).await,
         JourneyCommand::Report(args) => {
             let client = global.client().await?;
-            let report = Report::of_server(&client, &args.name, args.version).await;
-            let report = report.map_err(CliError::reading)?;
+            let report = Report::of_server(&client, &args.name, args.version)
+                .await
+                .map_err(CliError::reading)?;
             if output.json() {
                 output.value(&report.json());
             } else {

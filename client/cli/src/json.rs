@@ -103,8 +103,9 @@ pub(super) fn execution(e: &v1::Execution) -> Value {
 }
 
 fn assigned(a: &v1::event::Assigned) -> Value {
-    let target = a.target.as_ref();
-    let target = target
+    let target = a
+        .target
+        .as_ref()
         .map(|t| json!({ "stage": t.stage, "from": time(Some(t.from)), "until": time(t.until) }));
     json!({ "split": a.split, "group": a.group, "version": a.version, "counted": a.counted, "target": target, "credited": a.credited })
 }

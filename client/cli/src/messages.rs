@@ -56,8 +56,7 @@ pub(crate) async fn of_broadcast(
     output: &mut Output,
 ) -> Result<(), CliError> {
     if !(1..=PAGE).contains(&args.filter.limit) {
-        let started = client.start_download(DownloadList::Customers, "").await;
-        started.map_err(CliError::reading)?;
+        client.start_download(DownloadList::Customers, "").await.map_err(CliError::reading)?;
     }
     let request = v1::ListMessagesRequest { broadcast: args.name, ..Default::default() };
     list(client, request, &args.filter, output).await

@@ -126,8 +126,7 @@ pub(super) async fn run(
         }
         PathCommand::Customers(args) => {
             if args.log.log.is_none() {
-                let started = global.client().await?.start_paths_download().await;
-                started.map_err(CliError::reading)?;
+                global.client().await?.start_paths_download().await.map_err(CliError::reading)?;
             }
             let wanted = Wanted { cases: Some(args.top), ..Wanted::of(report::key::CASES.name()) };
             let found = args.log.reports(wanted, global, output).await?;

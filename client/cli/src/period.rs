@@ -104,8 +104,7 @@ pub(crate) fn coming(text: &str) -> Result<TimeRange, String> {
 /// it is a time.
 fn range(text: &str) -> Result<TimeRange, String> {
     let is_day = matches!(text.parse(), Ok(TimeArg::Day(_)));
-    let ends = text.split_once("..").or(is_day.then_some((text, text)));
-    let (from, to) = ends.ok_or_else(|| {
+    let (from, to) = text.split_once("..").or(is_day.then_some((text, text))).ok_or_else(|| {
         format!("{text:?} is not a valid period; expected one such as 7d, 2026-11-21 or 2026-11-01..2026-11-30")
     })?;
     let parse = |end: &str| (!end.is_empty()).then(|| end.parse::<TimeArg>()).transpose();

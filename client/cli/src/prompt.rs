@@ -9,11 +9,13 @@ async fn read(
 ) -> Result<String, CliError> {
     let (sender, receiver) = tokio::sync::oneshot::channel();
     std::thread::spawn(move || sender.send(ask()));
-    let answer = receiver.await.map_err(std::io::Error::other).and_then(|read| read);
-    let answer = answer.map_err(|error| match error.kind() {
-        std::io::ErrorKind::Interrupted => CliError::new(Exit::Interrupted, "interrupted"),
-        _ => CliError::usage(format!("cannot read the input: {error}")),
-    })?;
+    let answer =
+        receiver.await.map_err(std::io::Error::other).and_then(|read| read).map_err(|error| {
+            match error.kind() {
+                std::io::ErrorKind::Interrupted => CliError::new(Exit::Interrupted, "interrupted"),
+                _ => CliError::usage(format!("cannot read the input: {error}")),
+            }
+        })?;
     if answer.is_empty() {
         return Err(CliError::usage("no input was given"));
     }

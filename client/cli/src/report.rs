@@ -253,8 +253,7 @@ impl Report {
             .flows
             .iter()
             .map(|f| {
-                let ways = f.ways.iter();
-                let ways = ways.map(|w| json!({ "place": w.place, "by_hand": w.by_hand, "count": w.count }));
+                let ways = f.ways.iter().map(|w| json!({ "place": w.place, "by_hand": w.by_hand, "count": w.count }));
                 json!({ "from": f.from, "to": f.to, "count": f.count, "ways": ways.collect::<Vec<_>>(), "uncounted": f.uncounted() })
             })
             .collect();

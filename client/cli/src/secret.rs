@@ -81,8 +81,7 @@ pub(super) async fn run(
     match command {
         SecretCommand::Set(NamedArgs { name, owner, actor }) => {
             let value = prompt::secret_text("Value", INPUT_BYTES).await?;
-            let saved = client.set_secret(owner.scope(), &name, &value, actor.name());
-            let saved = saved.await?;
+            let saved = client.set_secret(owner.scope(), &name, &value, actor.name()).await?;
             if output.json() {
                 output.value(&to_json(&saved));
             } else if saved.used_by.is_empty() {
@@ -172,8 +171,7 @@ fn list(listed: &ListSecretsResponse, output: &mut Output) {
 }
 
 fn to_json(secret: &Secret) -> Value {
-    let users = secret.used_by.iter();
-    let users = users.map(|one| json!({ "kind": one.kind, "name": one.name }));
+    let users = secret.used_by.iter().map(|one| json!({ "kind": one.kind, "name": one.name }));
     json!({
         "name": secret.name,
         "saved_at": json::time(secret.saved_at),

@@ -75,8 +75,7 @@ impl ScopeArgs {
 
     /// Finds the pause that was set on this scope itself. For a workspace, this ignores a cluster-wide pause.
     fn pause<'a>(&self, status: &'a SendingStatus) -> Option<&'a SendingPause> {
-        let mut pauses = status.pauses.iter();
-        pauses.find(|pause| (pause.workspace == CLUSTER) == self.cluster)
+        status.pauses.iter().find(|pause| (pause.workspace == CLUSTER) == self.cluster)
     }
 }
 

@@ -86,15 +86,15 @@ pub(super) fn run(
     let incidents: RefCell<Incidents> = RefCell::default();
     let mut simulation = Simulation::new(compiled.iter().cloned(), &global.workspace);
     for audience in &audiences {
-        let put = simulation.put_audience(audience.clone());
-        put.map_err(|why| CliError::usage(format!("--audience: {why}")))?;
+        simulation
+            .put_audience(audience.clone())
+            .map_err(|why| CliError::usage(format!("--audience: {why}")))?;
     }
     simulation
         .check_audiences()
         .map_err(|why| CliError::usage(format!("{why}; pass its file with --audience FILE")))?;
     // Customers compete for the places under an entry cap, so they cannot be simulated one at a time.
-    let mut rules = compiled.iter().flat_map(|journey| &journey.entry);
-    let together = rules.any(|rule| rule.is_capped());
+    let together = compiled.iter().flat_map(|journey| &journey.entry).any(|rule| rule.is_capped());
     let identity = identity(args).map_err(|why| CliError::usage(format!("--identity: {why}")))?;
     let (mut rows, latest) =
         read(args, &mapping, together, identity.clone().map(People::new), output)?;
@@ -137,8 +137,8 @@ pub(super) fn run(
     let reports: Vec<Report> = compiled
         .iter()
         .map(|journey| {
-            let stages = journey.stages.iter();
-            let stages: Vec<_> = stages.map(|s| (s.name.clone(), s.end.is_some())).collect();
+            let stages: Vec<_> =
+                journey.stages.iter().map(|s| (s.name.clone(), s.end.is_some())).collect();
             Report::of_tally(&journey.name, &stages, &tally.total("", &journey.name, 0))
         })
         .collect();
@@ -177,8 +177,7 @@ fn identity(args: &SimulateArgs) -> Result<Option<Settings>, String> {
     if given == sojourn_proto::v1::IdentitySettings::default() {
         return Ok(None);
     }
-    let ignored = given.ignored.iter();
-    let ignored = ignored.map(|i| theirs::Identifier::new(&i.name, &i.value));
+    let ignored = given.ignored.iter().map(|i| theirs::Identifier::new(&i.name, &i.value));
     Settings::new(given.names, given.shared, ignored.collect::<Result<_, _>>()?).map(Some)
 }
 
@@ -230,8 +229,10 @@ fn read(
     }
     if let Some(people) = people {
         let unsorted = std::mem::replace(&mut spool, sorted().linked(Some(people.into())));
-        let poured = unsorted.rows().and_then(|rows| rows.pour_into(&mut spool));
-        poured.map_err(|e| CliError::no(e.to_string()))?;
+        unsorted
+            .rows()
+            .and_then(|rows| rows.pour_into(&mut spool))
+            .map_err(|e| CliError::no(e.to_string()))?;
     }
     if let Some(note) = spool.course().note() {
         output.talk(format_args!("warning: {note}"));

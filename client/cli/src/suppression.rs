@@ -325,8 +325,7 @@ async fn list(client: &Client, args: ListArgs, output: &mut Output) -> Result<Ex
 }
 
 async fn export(client: &Client, output: &mut Output) -> Result<Exit, CliError> {
-    let started = client.start_download(DownloadList::Suppressions, "").await;
-    started.map_err(CliError::reading)?;
+    client.start_download(DownloadList::Suppressions, "").await.map_err(CliError::reading)?;
     let fetch = |page_token| {
         client.suppressions(ListSuppressionsRequest {
             page_size: BATCH as u32,

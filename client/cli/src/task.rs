@@ -102,8 +102,8 @@ pub(super) async fn run(
     let client = global.client().await?;
     let confirmation = match command {
         TaskCommand::List(args) => {
-            let found = client.tasks(&args.queue, &args.of, args.top);
-            let found = found.await.map_err(CliError::reading)?;
+            let found =
+                client.tasks(&args.queue, &args.of, args.top).await.map_err(CliError::reading)?;
             list(&found.tasks, output);
             if found.more {
                 output.talk("there are more: raise --top to see them");
@@ -140,8 +140,7 @@ pub(super) async fn run(
                 show_preview(&preview.await.map_err(CliError::reading)?, output);
                 return Ok(Exit::Done);
             }
-            let done = client.complete_task(&args.task.id, result, &command);
-            let done = done.await?;
+            let done = client.complete_task(&args.task.id, result, &command).await?;
             let execution = done.execution.unwrap_or_default();
             format!(
                 "the task is settled{}; {} is in stage {}",

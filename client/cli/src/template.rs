@@ -152,8 +152,7 @@ pub(super) async fn run(
         TemplateCommand::Put(args) => {
             let text = read(&args.file)?;
             let client = global.client().await?;
-            let saved = client.put_template(&args.name, &text, None, args.actor.name());
-            let saved = saved.await?;
+            let saved = client.put_template(&args.name, &text, None, args.actor.name()).await?;
             let template = saved.template.unwrap_or_default();
             if output.json() {
                 output.value(&to_json(&template));
@@ -196,8 +195,11 @@ pub(super) async fn run(
         }
         TemplateCommand::Show(args) => {
             let client = global.client().await?;
-            let found = client.template(&args.name).await.map_err(CliError::reading)?;
-            let found = found.ok_or_else(|| missing(&args.name))?;
+            let found = client
+                .template(&args.name)
+                .await
+                .map_err(CliError::reading)?
+                .ok_or_else(|| missing(&args.name))?;
             if output.json() {
                 let mut value = to_json(&found);
                 value["text"] = found.text.into();
@@ -250,8 +252,7 @@ async fn preview(
 ) -> Result<Exit, CliError> {
     let request = args.render.request()?;
     let client = global.client().await?;
-    let preview = client.preview_template(request).await;
-    let preview = preview.map_err(CliError::reading)?;
+    let preview = client.preview_template(request).await.map_err(CliError::reading)?;
     if output.json() {
         output.value(&serde_json::json!({
             "email": email::to_json(preview.email.as_ref()),
@@ -276,8 +277,7 @@ fn read(file: &Path) -> Result<String, CliError> {
 }
 
 fn users(template: &Template) -> Vec<&str> {
-    let uses = template.used_by.iter();
-    uses.map(|one| one.journey.as_str()).collect()
+    template.used_by.iter().map(|one| one.journey.as_str()).collect()
 }
 
 fn to_json(template: &Template) -> Value {

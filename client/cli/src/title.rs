@@ -48,9 +48,9 @@ pub(super) async fn run(
         TitleCommand::List => {
             let titles = client.titles().await.map_err(CliError::reading)?;
             if output.json() {
-                let titles = titles.into_iter();
-                let each =
-                    titles.map(|t| serde_json::json!({ "type": t.r#type, "title": t.title }));
+                let each = titles
+                    .into_iter()
+                    .map(|t| serde_json::json!({ "type": t.r#type, "title": t.title }));
                 output.value(&each.collect());
             } else if titles.is_empty() {
                 output.talk("no type has a title");

@@ -83,8 +83,7 @@ pub(super) async fn run(
                 0
             };
             let by = args.actor.name();
-            let saved = client.put_view(&args.name, &args.address, expected, by);
-            let saved = saved.await?;
+            let saved = client.put_view(&args.name, &args.address, expected, by).await?;
             if !saved.saved {
                 let text = format!(
                     "the view {:?} already exists; use --replace to overwrite it",

@@ -269,8 +269,7 @@ async fn update(
     global: &GlobalOpts,
 ) -> Result<Workspace, CliError> {
     let name = args.name.or_current(global);
-    let current = client.get_workspace(name).await;
-    let current = current.map_err(CliError::reading)?.workspace;
+    let current = client.get_workspace(name).await.map_err(CliError::reading)?.workspace;
     let mut current = current.unwrap_or_default();
     for origin in &args.remove_origin {
         let allowed = &mut current.allowed_origins;
@@ -314,8 +313,7 @@ async fn delete(client: &Client, args: &DeleteArgs, output: &mut Output) -> Resu
             }
         }
     }
-    let deleted = client.delete_workspace(name, args.erase_now, args.actor.name());
-    let deleted = deleted.await?;
+    let deleted = client.delete_workspace(name, args.erase_now, args.actor.name()).await?;
     let result = if args.erase_now {
         "deleted; its customers are being erased".to_owned()
     } else {

@@ -65,10 +65,10 @@ impl Client {
     where
         T: Send + 'static,
     {
-        let started = tokio::time::timeout(self.deadline, start).await;
-        let started = started
-            .map_err(|_| Error::new(Code::Deadline, "the server did not respond in time"))?;
-        let responses = started.map_err(|status| self.failed(node, &status))?;
+        let responses = tokio::time::timeout(self.deadline, start)
+            .await
+            .map_err(|_| Error::new(Code::Deadline, "the server did not respond in time"))?
+            .map_err(|status| self.failed(node, &status))?;
         let responses = responses.into_inner();
         Ok(responses.map(|next| next.map_err(|status| Error::of_status(&status))).boxed())
     }

@@ -11,9 +11,9 @@ impl Client {
     /// # Errors
     /// Fails if the request cannot be completed.
     pub async fn backup_prepare(&self, shard: u32) -> Result<(), Error> {
-        let prepared =
-            self.call_patiently(rpc::backups::Prepare, v1::PrepareBackupRequest { shard });
-        prepared.await.map(drop)
+        self.call_patiently(rpc::backups::Prepare, v1::PrepareBackupRequest { shard })
+            .await
+            .map(drop)
     }
 
     /// Pauses customer merges in a shard until [`Client::backup_mark`] is called, for at most 10 seconds. Returns the number of
@@ -23,8 +23,9 @@ impl Client {
     /// # Errors
     /// Fails if the request cannot be completed.
     pub async fn backup_pause(&self, shard: u32) -> Result<u64, Error> {
-        let paused = self.call_patiently(rpc::backups::Pause, v1::PauseBackupRequest { shard });
-        paused.await.map(|response| response.merge_steps)
+        self.call_patiently(rpc::backups::Pause, v1::PauseBackupRequest { shard })
+            .await
+            .map(|response| response.merge_steps)
     }
 
     /// Marks the current state of a shard or the catalog, and retains it for reading.
@@ -54,7 +55,6 @@ impl Client {
     /// # Errors
     /// Fails if the request cannot be completed.
     pub async fn backup_finish(&self, request: v1::FinishBackupRequest) -> Result<(), Error> {
-        let finished = self.call_patiently(rpc::backups::Finish, request);
-        finished.await.map(drop)
+        self.call_patiently(rpc::backups::Finish, request).await.map(drop)
     }
 }

@@ -203,13 +203,16 @@ impl Client {
             source: source.to_owned(),
             signal_id: signal_id.to_owned(),
         };
-        let answer = self.call_at(rpc::executions::GetReceipt, self.place(customer), request);
-        answer.await?.receipt.map(Receipt::of_wire).ok_or_else(|| {
-            Error::new(
-                Code::Internal,
-                "the server responded without a receipt; is it newer than this client?",
-            )
-        })
+        self.call_at(rpc::executions::GetReceipt, self.place(customer), request)
+            .await?
+            .receipt
+            .map(Receipt::of_wire)
+            .ok_or_else(|| {
+                Error::new(
+                    Code::Internal,
+                    "the server responded without a receipt; is it newer than this client?",
+                )
+            })
     }
 
     /// Returns the hash that selects the customer's shard.

@@ -142,8 +142,7 @@ impl Client {
             actor: actor.to_owned(),
             reason: reason.to_owned(),
         };
-        let answer = self.call(rpc::cluster::Control, request);
-        answer.await?.change.ok_or_else(|| {
+        self.call(rpc::cluster::Control, request).await?.change.ok_or_else(|| {
             Error::new(
                 Code::Internal,
                 "the server responded without a change; is it newer than this client?",

@@ -23,8 +23,8 @@ struct Entry {
 
 /// Returns the location of the file, or `None` if the user has no home directory.
 pub fn path() -> Option<PathBuf> {
-    let configured = std::env::var_os("XDG_CONFIG_HOME").map(PathBuf::from);
-    let directory = configured
+    let directory = std::env::var_os("XDG_CONFIG_HOME")
+        .map(PathBuf::from)
         .filter(|directory| directory.is_absolute())
         .or_else(|| Some(std::env::home_dir()?.join(".config")))?;
     Some(directory.join("sojourn").join("credentials.toml"))
@@ -79,16 +79,17 @@ pub fn remove(server: &str) -> Result<bool, Error> {
         return Ok(false);
     };
     update(&path, |Contents { servers }| {
-        let removed = keys(server).filter_map(|key| servers.remove(&key));
-        let removed: Vec<String> = removed.map(|entry| entry.token).collect();
+        let removed: Vec<String> =
+            keys(server).filter_map(|key| servers.remove(&key)).map(|entry| entry.token).collect();
         servers.retain(|_, entry| !removed.contains(&entry.token));
         !removed.is_empty()
     })
 }
 
 fn keys(server: &str) -> impl Iterator<Item = String> {
-    let addresses = server.split(',').map(str::trim);
-    addresses
+    server
+        .split(',')
+        .map(str::trim)
         .filter(|address| !address.is_empty())
         .map(|address| address.trim_end_matches('/').to_ascii_lowercase())
 }
@@ -113,8 +114,7 @@ fn update<T>(path: &Path, change: impl FnOnce(&mut Contents) -> T) -> Result<T, 
     if let Some(directory) = path.parent() {
         fs::create_dir_all(directory).map_err(failed)?;
     }
-    let lock = private().create(true).open(path.with_extension("lock"));
-    let lock = lock.map_err(failed)?;
+    let lock = private().create(true).open(path.with_extension("lock")).map_err(failed)?;
     lock.lock().map_err(failed)?;
     let mut contents = match fs::read_to_string(path) {
         Ok(text) => parse(path, &text)?,

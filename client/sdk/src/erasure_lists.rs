@@ -28,8 +28,7 @@ impl Client {
     ) -> Result<v1::EraseRowResponse, Error> {
         request.workspace = self.workspace.to_string();
         loop {
-            let page = self.call_patiently(rpc::erasurelists::Erase, request.clone());
-            let page = page.await?;
+            let page = self.call_patiently(rpc::erasurelists::Erase, request.clone()).await?;
             if page.next_page_token.is_empty() {
                 return Ok(page);
             }

@@ -360,8 +360,8 @@ impl Client {
         let lost = Box::pin(lost)
             .into_stream()
             .map(|()| Some(Err(tonic::Status::unavailable("the server has stopped responding"))));
-        let all = stream::select(sent, lost.chain(end()));
-        let all = all.take_while(|next| std::future::ready(next.is_some()));
+        let all = stream::select(sent, lost.chain(end()))
+            .take_while(|next| std::future::ready(next.is_some()));
         Ok(all.filter_map(|answer| {
             let Some(answer) = answer else {
                 return std::future::ready(None);

@@ -65,8 +65,7 @@ impl Client {
             now,
             actor: actor.to_owned(),
         };
-        let answer = self.call_once(rpc::hooks::Renew, request);
-        let renewed = answer.await?;
+        let renewed = self.call_once(rpc::hooks::Renew, request).await?;
         Ok(if renewed.write_key.is_empty() { renewed.address } else { renewed.write_key })
     }
 

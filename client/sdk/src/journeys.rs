@@ -109,9 +109,7 @@ impl Client {
             actor: actor.to_owned(),
             entries_wait: true,
         };
-        let answer = self.call_patiently(rpc::journeys::Deactivate, request);
-        let paused = answer.await?.journey.filter(|info| info.entries_wait);
-        paused.ok_or_else(|| {
+        self.call_patiently(rpc::journeys::Deactivate, request).await?.journey.filter(|info| info.entries_wait).ok_or_else(|| {
             Error::new(
                 Code::Conflict,
                 "this server is too old to pause a journey; it is now held, and refuses entries",
@@ -141,8 +139,10 @@ impl Client {
             entries_wait: false,
             actor: actor.to_owned(),
         };
-        let answer = self.call_patiently(rpc::journeys::Deactivate, request);
-        answer.await?.journey.ok_or_else(|| without("a journey"))
+        self.call_patiently(rpc::journeys::Deactivate, request)
+            .await?
+            .journey
+            .ok_or_else(|| without("a journey"))
     }
 
     /// Deletes a journey or version that has no active executions. Its timelines stay readable, and publishing it again
@@ -162,8 +162,7 @@ impl Client {
             actor: actor.to_owned(),
             version: version.unwrap_or_default(),
         };
-        let answer = self.call_patiently(rpc::journeys::Delete, request);
-        answer.await.map(drop)
+        self.call_patiently(rpc::journeys::Delete, request).await.map(drop)
     }
 
     /// Returns a report on one version of a journey, or on all versions if `None`.
@@ -243,8 +242,7 @@ impl Client {
             name: name.to_owned(),
             actor: actor.to_owned(),
         };
-        let answer = self.call(rpc::journeys::DeleteEndpoint, request);
-        answer.await.map(drop)
+        self.call(rpc::journeys::DeleteEndpoint, request).await.map(drop)
     }
 }
 

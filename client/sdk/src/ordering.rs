@@ -81,8 +81,11 @@ impl Client {
             tokio::spawn(async move { drop(client.identity().await) });
         }
         let sent = || {
-            let sent = signal.identifiers.iter();
-            sent.filter_map(|i| Identifier::new(&i.name, &i.value).ok()).collect::<Vec<_>>()
+            signal
+                .identifiers
+                .iter()
+                .filter_map(|i| Identifier::new(&i.name, &i.value).ok())
+                .collect::<Vec<_>>()
         };
         let counted = match linking {
             Linking::Off => return Vec::new(),

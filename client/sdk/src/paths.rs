@@ -103,8 +103,7 @@ impl Client {
             messages,
             ..Default::default()
         };
-        let answer = self.call_patiently(rpc::paths::Report, request);
-        let answer = answer.await?;
+        let answer = self.call_patiently(rpc::paths::Report, request).await?;
         if answer.journey != journey {
             let text =
                 "the server runs an earlier version, which cannot report on the paths of journeys";

@@ -30,8 +30,7 @@ impl Client {
         };
         let mut examples = Vec::new();
         loop {
-            let page = self.call_patiently(rpc::retention::Preview, request.clone());
-            let mut page = page.await?;
+            let mut page = self.call_patiently(rpc::retention::Preview, request.clone()).await?;
             examples.append(&mut page.examples);
             if page.next_page_token.is_empty() {
                 return Ok(v1::PreviewRetentionResponse { examples, ..page });
@@ -84,8 +83,7 @@ impl Client {
             page_token: String::new(),
         };
         loop {
-            let page = self.call_patiently(rpc::retention::PreviewHistory, request.clone());
-            let page = page.await?;
+            let page = self.call_patiently(rpc::retention::PreviewHistory, request.clone()).await?;
             if page.next_page_token.is_empty() {
                 return Ok(page);
             }

@@ -20,8 +20,7 @@ impl Client {
             suppressions,
             actor: actor.to_owned(),
         };
-        let answer = self.call_patiently(rpc::suppressions::Add, request);
-        answer.await
+        self.call_patiently(rpc::suppressions::Add, request).await
     }
 
     /// Adds up to 1,000 opt-outs, bounces and complaints to the suppression list. With only the permission `signals.send`,
@@ -134,8 +133,11 @@ impl Client {
         actor: &str,
     ) -> Result<Vec<v1::TopicChoice>, Error> {
         let named = |wanted: bool| -> Vec<String> {
-            let chosen = choices.iter().filter(|(_, subscribed)| *subscribed == wanted);
-            chosen.map(|(topic, _)| (*topic).to_owned()).collect()
+            choices
+                .iter()
+                .filter(|(_, subscribed)| *subscribed == wanted)
+                .map(|(topic, _)| (*topic).to_owned())
+                .collect()
         };
         let request = v1::SetTopicsRequest {
             workspace: self.workspace.to_string(),
@@ -158,8 +160,7 @@ impl Client {
         mut request: v1::ListSuppressionsRequest,
     ) -> Result<v1::ListSuppressionsResponse, Error> {
         request.workspace = self.workspace.to_string();
-        let answer = self.call(rpc::suppressions::List, request);
-        answer.await
+        self.call(rpc::suppressions::List, request).await
     }
 
     /// Unsubscribes a customer, or records their explicit consent. Returns the entries that now block their email addresses.

@@ -72,12 +72,14 @@ impl Client {
         name: &str,
         revision: u64,
     ) -> Result<v1::TemplateRevision, Error> {
-        let found = self.template_revisions(name, revision).await?;
-        let found = found.into_iter().find(|one| one.revision == revision);
-        found.ok_or_else(|| {
-            let text = format!("template {name} has no revision {revision}");
-            Error::new(crate::Code::NotFound, text)
-        })
+        self.template_revisions(name, revision)
+            .await?
+            .into_iter()
+            .find(|one| one.revision == revision)
+            .ok_or_else(|| {
+                let text = format!("template {name} has no revision {revision}");
+                Error::new(crate::Code::NotFound, text)
+            })
     }
 
     /// Saves the text of an earlier revision as a new one.

@@ -250,8 +250,11 @@ impl Watcher {
                 let answers = client.watch_topology(v1::WatchTopologyRequest {}).await;
                 answers.ok()?.into_inner().message().await.ok()?
             };
-            let first = tokio::time::timeout(FIRST, answering).await.ok().flatten();
-            let is = first.is_some_and(|t| t.cluster == cluster && t.node == named.0);
+            let is = tokio::time::timeout(FIRST, answering)
+                .await
+                .ok()
+                .flatten()
+                .is_some_and(|t| t.cluster == cluster && t.node == named.0);
             (named, is.then_some(channel))
         }));
     }

@@ -135,8 +135,10 @@ impl Transport {
         token: &TokenSetting,
         tls: &TlsFiles,
     ) -> Result<Transport, Error> {
-        let targets = servers.iter().map(|server| Target::parse(server));
-        let targets = targets.collect::<Result<Vec<Target>, Error>>()?;
+        let targets = servers
+            .iter()
+            .map(|server| Target::parse(server))
+            .collect::<Result<Vec<Target>, Error>>()?;
         let reach = if targets.iter().any(|t| matches!(t, Target::Socket(_))) {
             Reach::Socket
         } else if targets.iter().any(|t| matches!(t, Target::Tls(_))) {
@@ -160,8 +162,7 @@ impl Transport {
             reach,
         };
         if reach == Reach::Tls {
-            let config = transport.tls.config();
-            config.map_err(|why| Error::new(Code::Invalid, why))?;
+            transport.tls.config().map_err(|why| Error::new(Code::Invalid, why))?;
         }
         if transport.token.is_some() {
             transport.require_private(servers)?;
@@ -329,8 +330,7 @@ mod tests {
     #[test]
     fn a_token_is_not_added_to_an_unencrypted_call() {
         let setting = TokenSetting::Value("sjs_secret".into());
-        let token = Token::resolve(&setting, "").expect("a valid token");
-        let token = token.map(Arc::new);
+        let token = Token::resolve(&setting, "").expect("a valid token").map(Arc::new);
         let call = |is_private| {
             let token = token.clone();
             Authorizer { token, is_private }.call(Request::new(()))

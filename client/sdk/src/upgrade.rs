@@ -49,8 +49,7 @@ pub enum CheckResult {
 impl UpgradeReport {
     /// Whether no check failed, so that one node can safely be restarted.
     pub fn is_ready(&self) -> bool {
-        let mut results = self.checks.iter().map(|check| check.result);
-        results.all(|result| result != CheckResult::Failed)
+        self.checks.iter().map(|check| check.result).all(|result| result != CheckResult::Failed)
     }
 
     /// Whether only [`Client::cluster_finish_upgrade`] remains to be done.
@@ -61,8 +60,7 @@ impl UpgradeReport {
 
 /// The highest level that a node supports. Level 7 servers report it only as the suffix of their version.
 fn supported_level(node: &v1::NodeStatus) -> u32 {
-    let suffix = node.program.rsplit_once('+');
-    let suffix = suffix.and_then(|(_, level)| level.parse().ok());
+    let suffix = node.program.rsplit_once('+').and_then(|(_, level)| level.parse().ok());
     node.max_feature_level.max(suffix.unwrap_or(0))
 }
 
@@ -71,14 +69,17 @@ pub fn feature_level(status: &v1::ClusterStatus) -> u32 {
     if status.feature_level > 0 {
         return status.feature_level;
     }
-    let reachable = status.nodes.iter().filter(|node| node.reachable);
-    let lowest = reachable.map(supported_level).min();
+    let lowest = status.nodes.iter().filter(|node| node.reachable).map(supported_level).min();
     lowest.unwrap_or(0).min(LAST_AUTOMATIC_LEVEL)
 }
 
 fn nodes_where(status: &v1::ClusterStatus, matches: impl Fn(&v1::NodeStatus) -> bool) -> Vec<u64> {
-    let nodes = status.nodes.iter().filter(|node| matches(node));
-    nodes.filter_map(|node| Some(node.info.as_ref()?.id)).collect()
+    status
+        .nodes
+        .iter()
+        .filter(|node| matches(node))
+        .filter_map(|node| Some(node.info.as_ref()?.id))
+        .collect()
 }
 
 /// `node 3` or `nodes 3, 4`; `None` for an empty list.
@@ -99,8 +100,7 @@ fn check(name: &'static str, passed: &str, failure: Option<String>) -> UpgradeCh
 
 fn check_replicas(status: &v1::ClusterStatus) -> UpgradeCheck {
     const KINDS: [&str; 4] = ["no_owner", "no_catalog_owner", "under_replicated", "layout_differs"];
-    let mut problems = status.problems.iter();
-    let problem = problems.find(|problem| KINDS.contains(&problem.kind.as_str()));
+    let problem = status.problems.iter().find(|problem| KINDS.contains(&problem.kind.as_str()));
     let failure = problem.map(|problem| format!("{}; {}", problem.text, problem.advice));
     let mut check = check("replicas", "every replica is up to date", failure);
     let loses_quorum = status.shards.iter().any(|shard| shard.voters.len() < 3);
@@ -116,8 +116,12 @@ fn check_equal(verified: Option<&v1::VerifyResponse>) -> UpgradeCheck {
     let failure = match verified {
         None => Some("replicas were not compared, because some are unavailable".to_owned()),
         Some(verified) => {
-            let unequal = verified.shards.iter().filter(|shard| !shard.equal);
-            let unequal: Vec<u32> = unequal.map(|shard| shard.shard).collect();
+            let unequal: Vec<u32> = verified
+                .shards
+                .iter()
+                .filter(|shard| !shard.equal)
+                .map(|shard| shard.shard)
+                .collect();
             listed("shard", &unequal).map(|shards| {
                 format!(
                     "replicas of {shards} differ or did not respond; run `sojourn cluster verify`"
@@ -150,8 +154,7 @@ fn report(status: &v1::ClusterStatus, verified: Option<&v1::VerifyResponse>) -> 
     let change = status.change.as_ref().filter(|change| {
         matches!(change.state(), v1::ChangeState::Running | v1::ChangeState::Paused)
     });
-    let levels = status.nodes.iter().map(supported_level);
-    let target_level = levels.fold(NEWEST_LEVEL, u32::max);
+    let target_level = status.nodes.iter().map(supported_level).fold(NEWEST_LEVEL, u32::max);
     let level = feature_level(status);
     UpgradeReport {
         level,
@@ -210,8 +213,7 @@ impl Client {
         actor: &str,
     ) -> Result<v1::FinishUpgradeResponse, Error> {
         let request = v1::FinishUpgradeRequest { actor: actor.to_owned() };
-        let finished = self.call_patiently(rpc::cluster::FinishUpgrade, request);
-        finished.await.map_err(|error| match error.code() {
+        self.call_patiently(rpc::cluster::FinishUpgrade, request).await.map_err(|error| match error.code() {
             Code::Unsupported => error.with_message(
                 "cannot finish the upgrade: the node that received the request runs an earlier version of Sojourn; \
                  `sojourn cluster upgrade --check` lists the nodes to upgrade",

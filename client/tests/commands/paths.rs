@@ -204,8 +204,10 @@ async fn a_draft_of_a_journey_moves_the_same_customers_the_same_ways() {
     let (exit, data, talk) = run(&words).await;
     assert_eq!(exit, Exit::Done, "{talk}");
     let report = &json(&data)["reports"][0];
-    let flows = report["flows"].as_array().expect("flows").iter();
-    let flows: Vec<String> = flows
+    let flows: Vec<String> = report["flows"]
+        .as_array()
+        .expect("flows")
+        .iter()
         .map(|flow| format!("{} {} {}", flow["from"], flow["to"], flow["count"]).replace('"', ""))
         .collect();
     let expected = ["ask pay 1", "open_shop ask 1", "open_shop pay 2"];

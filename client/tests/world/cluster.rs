@@ -146,8 +146,7 @@ impl World {
     /// The total number of requests that the nodes have received.
     pub fn requests(&self) -> u64 {
         let topology = &self.state().topology;
-        let all = topology.straight.values().chain(topology.astray.values());
-        all.sum()
+        topology.straight.values().chain(topology.astray.values()).sum()
     }
 
     /// Returns and resets the counts of requests that did and did not go directly to their shard's owner.

@@ -96,8 +96,10 @@ impl Group {
     pub fn progress(&self) -> BTreeMap<NodeId, Option<Position>> {
         let metrics = self.inner.raft.metrics();
         let metrics = metrics.borrow();
-        let replication = metrics.replication.iter().flatten();
-        replication
+        metrics
+            .replication
+            .iter()
+            .flatten()
             .filter(|(node, _)| **node != self.inner.settings.node)
             .map(|(node, at)| (*node, at.map(Position::from)))
             .collect()

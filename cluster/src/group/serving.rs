@@ -93,8 +93,7 @@ impl Group {
         let committed = request.leader_commit.map_or(0, |id| id.index);
         let vote = request.vote;
         self.inner.hear(vote);
-        let answer = self.inner.raft.append_entries(request).await;
-        let answer = answer.map_err(|e| e.to_string())?;
+        let answer = self.inner.raft.append_entries(request).await.map_err(|e| e.to_string())?;
         if !matches!(answer, AppendEntriesResponse::HigherVote(_)) {
             let mut heard = self.inner.heard.lock();
             if heard.replace(sent).is_none_or(|before| before.elapsed() >= super::SILENCE) {
@@ -128,8 +127,7 @@ impl Group {
             );
         }
 
-        let answer = self.inner.raft.vote(request).await;
-        let answer = answer.map_err(|e| e.to_string())?;
+        let answer = self.inner.raft.vote(request).await.map_err(|e| e.to_string())?;
         Ok(wire::vote_answer(&answer))
     }
 
@@ -167,8 +165,7 @@ impl Group {
         if !self.members().voters.contains(&inner.settings.node) {
             return Err("it is not a voter in the group".to_owned());
         }
-        let begun = inner.raft.trigger().elect().await;
-        begun.map_err(|e| e.to_string())?;
+        inner.raft.trigger().elect().await.map_err(|e| e.to_string())?;
         Ok(FrameBody::ElectAnswer(proto::ElectAnswer {}))
     }
 

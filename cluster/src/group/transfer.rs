@@ -108,8 +108,13 @@ impl Group {
         let last = inner.log.last().map_or(0, |id| id.index);
         let metrics = inner.raft.metrics();
         let metrics = metrics.borrow();
-        let matched = metrics.replication.as_ref().and_then(|r| r.get(&node));
-        matched.copied().flatten().is_some_and(|at| at.index + NEAR >= last)
+        metrics
+            .replication
+            .as_ref()
+            .and_then(|r| r.get(&node))
+            .copied()
+            .flatten()
+            .is_some_and(|at| at.index + NEAR >= last)
     }
 
     /// Waits until `node` has nearly caught up ([`Group::is_near`]), or this node stops leading.
@@ -266,8 +271,10 @@ impl Group {
         }
         // Make sure that the published role has changed before returning.
         let mut role = inner.role.subscribe();
-        let followed = role.wait_for(|role| !matches!(role, Role::Owner { .. } | Role::Leading));
-        followed.await.map(drop).map_err(|_| TransferError::NotOwner { leader: None })
+        role.wait_for(|role| !matches!(role, Role::Owner { .. } | Role::Leading))
+            .await
+            .map(drop)
+            .map_err(|_| TransferError::NotOwner { leader: None })
     }
 
     async fn ask_to_lead(

@@ -68,7 +68,8 @@ impl Group {
     pub(super) async fn can_call_majority(&self) -> bool {
         let responds =
             |_, reply| matches!(reply, RollCallReply::Present(_) | RollCallReply::Unsupported);
-        let reached = tokio::time::timeout(ROLL_CALL_WITHIN, self.inner.roll_call(responds));
-        reached.await.unwrap_or(false)
+        tokio::time::timeout(ROLL_CALL_WITHIN, self.inner.roll_call(responds))
+            .await
+            .unwrap_or(false)
     }
 }

@@ -103,8 +103,7 @@ impl GroupLock {
         let group = self.id;
         shared.writer.drop_mark(group);
         let mark = Op::Put { group, key: MetaKey::Forgetting, value: vec![format::FORMAT] };
-        let marked = shared.writer.write_and_wait([mark]).await;
-        marked.map_err(ForgetError::Failed)
+        shared.writer.write_and_wait([mark]).await.map_err(ForgetError::Failed)
     }
 
     /// Deletes a closed group's data. A marker is written first, so that a partly deleted group is never opened. The log
@@ -115,10 +114,10 @@ impl GroupLock {
         let group = self.id;
         let failed = |failure: Failure| ForgetError::Failed(failure);
         let store = shared.env.checkpoints.clone();
-        let deleted = shared.env.executor.blocking(move || {
-            let deleted = checkpoint::forget(&*store, group);
-            deleted.map_err(|fault| fault.what)
-        });
+        let deleted = shared
+            .env
+            .executor
+            .blocking(move || checkpoint::forget(&*store, group).map_err(|fault| fault.what));
         deleted.await.flatten().map_err(|why| ForgetError::Store { group, why })?;
         let writer = shared.writer.clone();
         let log = shared.env.executor.blocking(move || GroupLog::open(group, writer, 0));
@@ -131,8 +130,7 @@ impl GroupLock {
             ops.push(Op::Put { group, key: MetaKey::Left, value });
         }
         let _freeing = shared.freeing.lock().await;
-        let cleaned = shared.writer.write_and_wait(ops).await;
-        cleaned.map_err(failed)?;
+        shared.writer.write_and_wait(ops).await.map_err(failed)?;
         tracing::info!(%group, "deleted a group's replica");
         Ok(())
     }

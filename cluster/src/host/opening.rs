@@ -145,8 +145,9 @@ impl Host {
             None => shared.damaged(id, &why),
         };
 
-        let members = replay(log.clone(), sm.clone()).await;
-        let mut peers = members.map_err(|error| replay_error(error.to_string()))?;
+        let mut peers = replay(log.clone(), sm.clone())
+            .await
+            .map_err(|error| replay_error(error.to_string()))?;
         peers.extend(shared.known_nodes.lock().iter());
         peers.remove(&cfg.node);
         if bugs::has(Bug::TrustedLog) {
@@ -167,8 +168,9 @@ impl Host {
                 executor: executor.clone(),
             },
         };
-        let raft = Raft::new(cfg.node, Arc::new(config), network, log.clone(), sm).await;
-        let raft = raft.map_err(|error| replay_error(error.to_string()))?;
+        let raft = Raft::new(cfg.node, Arc::new(config), network, log.clone(), sm)
+            .await
+            .map_err(|error| replay_error(error.to_string()))?;
 
         let mut founders = (new && !voters.is_empty()).then(|| BTreeSet::from_iter(voters));
         if let Some(founders) = founders.take_if(|_| rank == 0 && peers.is_empty()) {

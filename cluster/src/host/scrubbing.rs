@@ -13,8 +13,7 @@ async fn checkpoint_afresh(group: &Group) -> Result<(), String> {
         group.replica().require_full_checkpoint();
         group.figures().checkpoints
     };
-    let made = group.checkpoint_now().await.map_err(|e| e.to_string())?;
-    made.map_err(|e| e.to_string())?;
+    group.checkpoint_now().await.map_err(|e| e.to_string())?.map_err(|e| e.to_string())?;
     if group.figures().checkpoints == before {
         return Err("it is still receiving snapshots".to_owned());
     }
@@ -67,8 +66,7 @@ impl Host {
     pub async fn scrub(&self) -> Result<(), String> {
         let shared = self.shared.clone();
         // Purges are written asynchronously, so drain the writer first.
-        let written = shared.writer.write_and_wait([]).await;
-        written.map_err(|failure| failure.to_string())?;
+        shared.writer.write_and_wait([]).await.map_err(|failure| failure.to_string())?;
         let executor = shared.env.executor.clone();
         // Spawn a task, so that the lock is held until the rewrite ends even if the caller is cancelled.
         let scrubbing = tokio::spawn(async move {
@@ -79,8 +77,7 @@ impl Host {
                 return Err(error.what);
             }
             let checkpoints = shared.env.checkpoints.clone();
-            let scrubbed = executor.blocking(move || checkpoints.scrub()).await?;
-            scrubbed.map_err(|fault| fault.what)
+            executor.blocking(move || checkpoints.scrub()).await?.map_err(|fault| fault.what)
         });
         scrubbing.await.map_err(|error| error.to_string())?
     }

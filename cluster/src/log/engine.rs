@@ -255,8 +255,12 @@ impl<F: FileSystem> EngineLog<F> {
 /// Checks the lock in advance, because raft-engine reports a held lock as a generic error.
 pub(crate) fn check_lock(dir: &Path) -> Result<(), OpenError> {
     let path = dir.join("LOCK");
-    let file = File::options().create(true).truncate(false).write(true).open(&path);
-    let file = file.map_err(|e| OpenError::io("opening the lock", &path, e))?;
+    let file = File::options()
+        .create(true)
+        .truncate(false)
+        .write(true)
+        .open(&path)
+        .map_err(|e| OpenError::io("opening the lock", &path, e))?;
     match file.try_lock() {
         Ok(()) => Ok(()),
         Err(TryLockError::WouldBlock) => Err(OpenError::Locked { path: dir.to_owned() }),

@@ -331,9 +331,14 @@ impl GroupLog {
         let limit = upto_covered.saturating_sub(keep_bytes);
         // Entries written before the group was opened have no samples in `marks`, so their size is unknown. They are purged
         // only once newer entries fill `keep_bytes`.
-        let kept_from =
-            state.marks.iter().rev().find(|(_, bytes)| *bytes <= limit).map(|(index, _)| *index);
-        kept_from.unwrap_or(0).min(covered)
+        state
+            .marks
+            .iter()
+            .rev()
+            .find(|(_, bytes)| *bytes <= limit)
+            .map(|(index, _)| *index)
+            .unwrap_or(0)
+            .min(covered)
     }
 
     /// Reads entries `from..to` from the store and the cache. Stops at about `max_bytes`, but never before the first entry.
@@ -351,8 +356,12 @@ impl GroupLog {
         let mut left = max_bytes;
         if from < first_recent {
             let upto = to.min(first_recent);
-            let stored = self.inner.writer.store().read(self.inner.group, from, upto, max_bytes);
-            let stored = stored.map_err(|e| read_error(from, &e))?;
+            let stored = self
+                .inner
+                .writer
+                .store()
+                .read(self.inner.group, from, upto, max_bytes)
+                .map_err(|e| read_error(from, &e))?;
             let complete = stored.len() as u64 == upto - from;
             for bytes in &stored {
                 left = left.saturating_sub(bytes.len());

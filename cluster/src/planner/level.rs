@@ -45,9 +45,11 @@ fn even_out(places: &mut Places<'_, '_>, limit: Cost) {
         // Among equally loaded nodes, pick one that is the destination of a planned move, because redirecting that move
         // costs nothing.
         let gaining: BTreeSet<&NodeId> = places.shards.iter().flat_map(Shard::added).collect();
-        let others = places.loads.iter().filter(|(node, _)| !stuck.contains(*node));
-        let Some((&from, _)) =
-            others.min_by_key(|(node, load)| Reverse((**load, gaining.contains(node))))
+        let Some((&from, _)) = places
+            .loads
+            .iter()
+            .filter(|(node, _)| !stuck.contains(*node))
+            .min_by_key(|(node, load)| Reverse((**load, gaining.contains(node))))
         else {
             return;
         };

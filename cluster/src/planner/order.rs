@@ -77,8 +77,8 @@ pub(super) fn moves(
                 let owners = owner(next.voters.first().copied()) - owner(before.owner(next.shard));
                 (more - less, owners, next.shard)
             };
-            let near = left.iter().take(LOOK_AHEAD).enumerate();
-            let Some((place, _)) = near.min_by_key(worth) else {
+            let Some((place, _)) = left.iter().take(LOOK_AHEAD).enumerate().min_by_key(worth)
+            else {
                 break;
             };
             let next = left.remove(place);

@@ -14,9 +14,9 @@ pub(super) fn assign(
     replicas: usize,
     fixed: &BTreeSet<ShardId>,
 ) -> Vec<Vec<NodeId>> {
-    let shards = (0..before.shards()).map(ShardId);
-    let voters =
-        shards.map(|id| Shard::new(before.voters(id), ring.order(id), fixed.contains(&id)));
+    let voters = (0..before.shards())
+        .map(ShardId)
+        .map(|id| Shard::new(before.voters(id), ring.order(id), fixed.contains(&id)));
     let voters = Places::settle(ring, voters.collect(), replicas);
     let owners = voters.iter().map(|shard| {
         let order = shard.order.iter().filter(|node| shard.nodes.contains(node));

@@ -71,8 +71,7 @@ async fn receive_all(
     let executor = replica.executor();
     let history = {
         let replica = replica.clone();
-        let asked = executor.blocking(move || replica.guard(|machine| Ok(machine.history_upto())));
-        asked.await??
+        executor.blocking(move || replica.guard(|machine| Ok(machine.history_upto()))).await??
     };
     let wanted =
         proto::SnapshotWanted { history_upto: history.map(|at| format::position(&at.into())) };
@@ -80,8 +79,7 @@ async fn receive_all(
     answers.send(SnapshotAnswer::Wanted(wanted)).await.map_err(gone)?;
     // This replica cannot own the group until its state is complete, so an election would only disrupt the leader.
     let _quiet = group.hold_back();
-    let begun = replica.clone().begin_received().await;
-    let mut received = begun.map_err(|e| e.to_string())?;
+    let mut received = replica.clone().begin_received().await.map_err(|e| e.to_string())?;
     let mut taken = 0_u64;
     let mut history_done = false;
     loop {

@@ -181,8 +181,12 @@ async fn send_history(
     let upto = manifest.log_id().map(Position::from);
     let mut kept = false;
     if let (Some(machine), Some(upto)) = (handle.machine.clone(), upto) {
-        let opened = pace.executor.blocking(move || machine.history_after(has, upto));
-        let opened = opened.await.map_err(broken)?.map_err(broken)?;
+        let opened = pace
+            .executor
+            .blocking(move || machine.history_after(has, upto))
+            .await
+            .map_err(broken)?
+            .map_err(broken)?;
         kept = opened.is_some();
         let mut pieces = opened;
         while let Some(source) = pieces.take() {

@@ -67,8 +67,10 @@ impl Dialer {
     pub(super) async fn connect(&self, address: &str) -> Result<Channel, String> {
         let endpoint = self.endpoint(address).map_err(|e| e.to_string())?;
         let opening = tower::service_fn(self.opening(address));
-        let connected = endpoint.connect_with_connector(opening).await;
-        connected.map_err(|e| format!("connecting to {address} failed: {}", chain(&e)))
+        endpoint
+            .connect_with_connector(opening)
+            .await
+            .map_err(|e| format!("connecting to {address} failed: {}", chain(&e)))
     }
 
     /// Makes new connections to `address` go through the relay in `route`, or directly if it is `None`.
@@ -154,8 +156,8 @@ impl Dialer {
 
     fn endpoint(&self, address: &str) -> Result<Endpoint, AddressError> {
         let none = |why: String| AddressError { address: address.to_owned(), why };
-        let endpoint = Endpoint::from_shared(format!("http://{address}"));
-        let endpoint = endpoint.map_err(|e| none(e.to_string()))?;
+        let endpoint =
+            Endpoint::from_shared(format!("http://{address}")).map_err(|e| none(e.to_string()))?;
         let uri = endpoint.uri();
         if uri.port_u16().is_none() {
             return Err(none("it has no port".to_owned()));

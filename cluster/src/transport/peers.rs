@@ -247,8 +247,9 @@ impl PeerTransport {
     /// The settings are invalid, the certificates are unusable, or the address cannot be bound.
     pub async fn bind(cfg: PeerConfig) -> Result<Arc<PeerTransport>, OpenError> {
         cfg.check()?;
-        let bound = TcpListener::bind(cfg.listen).await;
-        let listener = bound.map_err(|e| not_listening(cfg.listen.to_string(), e))?;
+        let listener = TcpListener::bind(cfg.listen)
+            .await
+            .map_err(|e| not_listening(cfg.listen.to_string(), e))?;
         PeerTransport::on(cfg, listener)
     }
 
@@ -258,8 +259,7 @@ impl PeerTransport {
     /// If the settings are invalid, or the certificates or socket are unusable.
     pub fn on(cfg: PeerConfig, listener: TcpListener) -> Result<Arc<PeerTransport>, OpenError> {
         cfg.check()?;
-        let address = listener.local_addr();
-        let address = address.map_err(|e| not_listening("a socket".to_owned(), e))?;
+        let address = listener.local_addr().map_err(|e| not_listening("a socket".to_owned(), e))?;
         let dialer = Dialer::new(&cfg)?;
         Ok(Arc::new(PeerTransport {
             shared: Arc::new(TransportShared {
@@ -302,8 +302,8 @@ impl PeerTransport {
         {
             return Ok(channel.clone());
         }
-        let channel = self.channel_to(&address);
-        let channel = channel.map_err(|e| unreachable_by(node, &e.to_string()))?;
+        let channel =
+            self.channel_to(&address).map_err(|e| unreachable_by(node, &e.to_string()))?;
         channels.insert(node, (address, channel.clone()));
         Ok(channel)
     }

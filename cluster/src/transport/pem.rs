@@ -133,8 +133,7 @@ pub fn roots(
 type Certificate = CertificateInner<Raw>;
 
 fn parse(certificates: &[CertificateDer<'static>]) -> Vec<Certificate> {
-    let parsed = certificates.iter().map(|der| Certificate::from_der(der));
-    parsed.flatten().collect()
+    certificates.iter().map(|der| Certificate::from_der(der)).flatten().collect()
 }
 
 /// Returns when a certificate expires, in seconds since 1970.
@@ -151,8 +150,7 @@ fn authority_expiry(authorities: &[Certificate], chain: &[Certificate]) -> Optio
         let name = cert.tbs_certificate().issuer();
         let is_issuer = |other: &&Certificate| other.tbs_certificate().subject() == name;
         // A renewed authority keeps its name.
-        let issuers = authorities.iter().filter(is_issuer);
-        issuers.max_by_key(|issuer| expiry(issuer))
+        authorities.iter().filter(is_issuer).max_by_key(|issuer| expiry(issuer))
     };
     let first = chain.iter().find_map(issuer_of);
     let issuers = std::iter::successors(first, |cert| issuer_of(cert));

@@ -247,9 +247,9 @@ impl Peers for Server {
                 "the destination is not a member's peer address",
             ));
         }
-        let connected = tokio::time::timeout(cfg.connect_within, TcpStream::connect(address)).await;
-        let destination =
-            connected.map_err(|_| Status::unavailable("the destination did not respond"))??;
+        let destination = tokio::time::timeout(cfg.connect_within, TcpStream::connect(address))
+            .await
+            .map_err(|_| Status::unavailable("the destination did not respond"))??;
         destination.set_nodelay(true)?;
         let parts = tunnel::join(destination, stream, self.shared.ended.subscribe());
         Ok(Response::new(parts.map(Ok).boxed()))

@@ -51,8 +51,8 @@ impl Keys {
     /// Loads the files, and checks them for changes as long as the result is held.
     pub(super) fn open(files: &PeerTls) -> Result<Arc<Keys>, OpenError> {
         let watched = files.clone();
-        let loaded = Reloading::open(move |reader| load(reader, &watched));
-        let loaded = loaded.map_err(|why| OpenError::Config { name: "tls".to_owned(), why })?;
+        let loaded = Reloading::open(move |reader| load(reader, &watched))
+            .map_err(|why| OpenError::Config { name: "tls".to_owned(), why })?;
         let files = files.clone();
         Ok(Arc::new(Keys { files, loaded }))
     }
@@ -77,8 +77,8 @@ impl Keys {
         host: &str,
         stream: S,
     ) -> io::Result<TlsStream<S>> {
-        let name = ServerName::try_from(host.trim_matches(['[', ']']).to_owned());
-        let name = name.map_err(|e| io::Error::new(io::ErrorKind::InvalidInput, e))?;
+        let name = ServerName::try_from(host.trim_matches(['[', ']']).to_owned())
+            .map_err(|e| io::Error::new(io::ErrorKind::InvalidInput, e))?;
         let connector = TlsConnector::from(self.loaded.get().client.clone());
         let connected = connector.connect(name, stream).await;
         connected.map(TlsStream::from).map_err(|e| self.explain(&e))

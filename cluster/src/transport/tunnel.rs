@@ -37,10 +37,11 @@ pub(super) fn open(direct: Dialer, route: Route) -> BoxFuture<'static, io::Resul
         let channel = direct.connect(&via).await.map_err(io::Error::other)?;
         let (outgoing, parts) = mpsc::channel(PARTS_AHEAD);
         outgoing.try_send(opening).map_err(io::Error::other)?;
-        let opened = PeersClient::new(channel).tunnel(ReceiverStream::new(parts)).await;
-        let incoming = opened.map_err(|status| {
-            io::Error::other(format!("the detour through {via} failed: {}", reason(&status)))
-        })?;
+        let incoming = PeersClient::new(channel).tunnel(ReceiverStream::new(parts)).await.map_err(
+            |status| {
+                io::Error::other(format!("the detour through {via} failed: {}", reason(&status)))
+            },
+        )?;
         let (near, far) = tokio::io::duplex(PART_BYTES);
         tokio::spawn(copy(far, incoming.into_inner(), outgoing, closed));
         Ok(near)

@@ -89,8 +89,7 @@ pub async fn checkpoint(group: &Group) -> Position {
 /// Waits for the host to fail.
 pub async fn failure(host: &Host) -> Failure {
     let mut failed = host.failed();
-    let failed = failed.wait_for(Option::is_some).await;
-    failed.expect("open").clone().expect("a failure")
+    failed.wait_for(Option::is_some).await.expect("open").clone().expect("a failure")
 }
 
 /// Polls until the condition holds.

@@ -184,8 +184,12 @@ impl World {
     pub async fn owner_among(&self, among: impl Fn(NodeId) -> bool) -> NodeId {
         let found = Mutex::new(None);
         until("an owner", || {
-            let owners = self.nodes.values().filter(|n| among(n.id));
-            let best = owners.filter_map(|n| term(n).map(|term| (term, n.id))).max();
+            let best = self
+                .nodes
+                .values()
+                .filter(|n| among(n.id))
+                .filter_map(|n| term(n).map(|term| (term, n.id)))
+                .max();
             *found.lock() = best.map(|(_, id)| id);
             best.is_some()
         })
@@ -227,8 +231,7 @@ impl World {
         }
         let hashes: Vec<u128> = self.nodes.values().map(|n| n.keeper.hash()).collect();
         assert!(hashes.windows(2).all(|pair| pair[0] == pair[1]), "the states differ");
-        let lines = self.nodes.values().map(|n| n.ledger.lines());
-        let lines: Vec<_> = lines.collect();
+        let lines: Vec<_> = self.nodes.values().map(|n| n.ledger.lines()).collect();
         assert!(lines.windows(2).all(|pair| pair[0] == pair[1]));
     }
 }

@@ -53,8 +53,7 @@ impl<'a> Jwt<'a> {
 
     /// The algorithm that the header names, or an empty string.
     pub fn algorithm(&self) -> &str {
-        let named = self.header.get("alg").and_then(Value::as_str);
-        named.unwrap_or_default()
+        self.header.get("alg").and_then(Value::as_str).unwrap_or_default()
     }
 
     /// Checks the claims `exp` and, if present, `nbf`, which may be up to `start_skew` ahead of `now`. All times are in seconds.
@@ -85,8 +84,10 @@ impl<'a> Jwt<'a> {
     }
 
     fn time(&self, claim: &str) -> Result<f64, String> {
-        let seconds = self.claims.get(claim).and_then(Value::as_f64);
-        seconds.ok_or_else(|| format!("`{claim}` is missing or not a number"))
+        self.claims
+            .get(claim)
+            .and_then(Value::as_f64)
+            .ok_or_else(|| format!("`{claim}` is missing or not a number"))
     }
 
     /// Whether the token was signed with this secret, using HS256, HS384 or HS512.

@@ -125,8 +125,10 @@ impl Permissions {
     /// `workspace.write` includes `customers.download`, because it can lift the restriction on downloads. A list that had
     /// every permission before `customers.download` existed therefore still has them all.
     pub fn from_names(names: &[String]) -> Permissions {
-        let known = names.iter().filter_map(|name| Permission::named(name));
-        let set = known.fold(Permissions::NONE, |set, one| set | Permissions::of(&[one]));
+        let set = names
+            .iter()
+            .filter_map(|name| Permission::named(name))
+            .fold(Permissions::NONE, |set, one| set | Permissions::of(&[one]));
         if set.contains(Permission::WorkspaceWrite) {
             set | Permissions::of(&[Permission::CustomersDownload])
         } else {
@@ -158,8 +160,7 @@ impl Permissions {
 
     /// The members, in the order of [`Permission::ALL`].
     pub fn iter(self) -> impl Iterator<Item = Permission> {
-        let all = Permission::ALL.iter().copied();
-        all.filter(move |permission| self.contains(*permission))
+        Permission::ALL.iter().copied().filter(move |permission| self.contains(*permission))
     }
 
     pub fn names(self) -> Vec<String> {

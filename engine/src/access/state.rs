@@ -139,8 +139,7 @@ impl AccessState {
 
     /// The custom profiles of all workspaces.
     pub fn custom_profiles(&self) -> impl Iterator<Item = &Arc<Profile>> {
-        let profiles = self.profiles.values().flat_map(BTreeMap::values);
-        profiles.map(|(_, profile)| profile)
+        self.profiles.values().flat_map(BTreeMap::values).map(|(_, profile)| profile)
     }
 
     /// The permissions of a profile that can be granted in a workspace: a built-in profile, or a custom profile of that

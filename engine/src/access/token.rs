@@ -38,8 +38,9 @@ impl TokenKind {
     /// The kind of a token or of a token's ID.
     pub fn of(token: &str) -> Option<TokenKind> {
         use TokenKind::{Invitation, Login, Service, Session};
-        let mut kinds = [Service, Login, Session, Invitation].into_iter();
-        kinds.find(|kind| token.starts_with(kind.prefix()))
+        [Service, Login, Session, Invitation]
+            .into_iter()
+            .find(|kind| token.starts_with(kind.prefix()))
     }
 }
 
@@ -93,8 +94,11 @@ pub fn generate(kind: TokenKind) -> String {
 /// The text is not a token, or its checksum is wrong.
 pub fn parse(token: &str) -> Result<CredentialId, Rejection> {
     TokenKind::of(token).ok_or(Rejection::Malformed)?;
-    let id = token.get(..ID_BYTES).filter(|_| format::is_intact(token));
-    id.and_then(CredentialId::new).ok_or(Rejection::Altered)
+    token
+        .get(..ID_BYTES)
+        .filter(|_| format::is_intact(token))
+        .and_then(CredentialId::new)
+        .ok_or(Rejection::Altered)
 }
 
 /// The hash that the catalog stores instead of the token. A fast hash is safe, because a token has 190 random bits.

@@ -307,8 +307,7 @@ impl ActionRunner for ActionContext {
 /// Dispatches an attempt on its action's kind.
 async fn run(context: &ActionContext, attempt: &Attempt, ticket: Option<Ticket>) -> AttemptResult {
     let is_email = attempt.action.kind.goes_to(Destination::Relay);
-    let readdressed = is_email.then(|| gate::readdressed(context, attempt).map(Box::new));
-    let readdressed = readdressed.flatten();
+    let readdressed = is_email.then(|| gate::readdressed(context, attempt).map(Box::new)).flatten();
     let mut result = act(context, readdressed.as_deref().unwrap_or(attempt), ticket).await;
     // Add the new address to the result. Otherwise the timeline would show only the address that the email was created with.
     if let (Some(sent), AttemptResult::Done { detail } | AttemptResult::Completed { detail, .. }) =

@@ -67,8 +67,7 @@ impl Backoff {
     /// The delay after the `n`th attempt, counted from 1. `away` is the length of the outage so far, which raises the delay
     /// for failures that use up no attempt.
     pub fn pause(&self, n: u32, away: Duration) -> Duration {
-        let longest = self.longest(n);
-        let longest = longest.max(away.min(Duration::from_millis(self.max_ms)));
+        let longest = self.longest(n).max(away.min(Duration::from_millis(self.max_ms)));
         let micros = u64::try_from(longest.as_micros()).unwrap_or(u64::MAX);
         // The delay is recorded with the attempt, so it need not be reproducible.
         #[allow(clippy::disallowed_methods)]

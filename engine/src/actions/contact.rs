@@ -122,8 +122,7 @@ impl Contacts {
         let logged = record.sends.as_ref().and_then(|log| send_log::recent(log, &needed));
         let mut sent = reserved.unwrap_or_default();
         sent.extend(logged.map_or_else(|| sent_since(shard, &who, since), Ok)?);
-        let pending = record.executions.iter().flat_map(|e| &e.owed);
-        let postponed = pending.filter_map(|owed| {
+        let postponed = record.executions.iter().flat_map(|e| &e.owed).filter_map(|owed| {
             Some((self::channel(&owed.action)?.to_owned(), owed.postponed.and(owed.next)?))
         });
         Ok(sent.into_values().map(|(name, time)| (name, time.min(at))).chain(postponed).collect())

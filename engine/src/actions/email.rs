@@ -296,16 +296,16 @@ pub(super) fn rehearse<'a>(
     to: impl Fn() -> Recipient<'a>,
 ) -> Result<(), Refusal> {
     let templates = context.templates(workspace);
-    let rendered = EmailAction::read(action)
-        .and_then(|email| email.message(relay, &templates, Some(to()), None));
-    let checked = rendered.and_then(|(email, ..)| context.senders(workspace).check(&email.from));
-    checked.map_err(|error| {
-        let email = EmailAction::read(action).ok();
-        match email.and_then(|email| email.first_missing(&templates, to())) {
-            Some(name) => Refusal::new("missing_value", format!("missing value: {name}")),
-            None => Refusal::unrenderable(&error),
-        }
-    })
+    EmailAction::read(action)
+        .and_then(|email| email.message(relay, &templates, Some(to()), None))
+        .and_then(|(email, ..)| context.senders(workspace).check(&email.from))
+        .map_err(|error| {
+            let email = EmailAction::read(action).ok();
+            match email.and_then(|email| email.first_missing(&templates, to())) {
+                Some(name) => Refusal::new("missing_value", format!("missing value: {name}")),
+                None => Refusal::unrenderable(&error),
+            }
+        })
 }
 
 /// Puts an address that does not exist on the suppression list. If that fails, its next bounce tries again.

@@ -268,8 +268,12 @@ impl Sender<'_> {
 
     /// Reads a credential. It is read for every request, so that it can be rotated.
     pub(super) fn credential(&self, name: &str) -> Result<String, String> {
-        let found = self.endpoint.credentials.iter().find(|c| c.name == name);
-        let found = found.ok_or_else(|| format!("the endpoint has no credential `{name}`"))?;
+        let found = self
+            .endpoint
+            .credentials
+            .iter()
+            .find(|c| c.name == name)
+            .ok_or_else(|| format!("the endpoint has no credential `{name}`"))?;
         self.all.catalog.secrets(self.workspace).credential(found)
     }
 

@@ -51,9 +51,11 @@ fn hashed_addresses(
 ) -> BTreeSet<String> {
     let catalog = context.endpoints.catalog_state();
     let workspace = &*customer.workspace;
-    let given = late::addresses(signal).into_iter();
-    let given = given.filter_map(|address| catalog.listed_form(workspace, &address).ok());
-    let mut hashed: BTreeSet<String> = given.map(|a| hashed_address(workspace, &a)).collect();
+    let mut hashed: BTreeSet<String> = late::addresses(signal)
+        .into_iter()
+        .filter_map(|address| catalog.listed_form(workspace, &address).ok())
+        .map(|a| hashed_address(workspace, &a))
+        .collect();
     if hashed.is_empty() {
         let record = RecordId::of(workspace, &customer.key).to_string();
         hashed.extend(catalog.erasures.addresses_of(&record));

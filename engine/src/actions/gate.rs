@@ -170,8 +170,9 @@ fn inquiry<'a>(
             inquiry_of(context, (&view, workspace), customer, (defined, &attempt.action), audience)
         })
     });
-    let inquiry = inquiry.ok_or_else(|| postpone("the message's definition cannot be read"))?;
-    inquiry.map_err(|error| AttemptResult::Failed { error })
+    inquiry
+        .ok_or_else(|| postpone("the message's definition cannot be read"))?
+        .map_err(|error| AttemptResult::Failed { error })
 }
 
 /// Like [`inquiry`], for a message that need not be pending.
@@ -321,8 +322,7 @@ fn screen_known(
         sweeps.is_swept(workspace, definitions)
     };
     let who = (&*known.customer, &*known.execution);
-    let mut all = known.execution.owed.iter();
-    let Some(owed) = all.find(|owed| owed.number == attempt.number) else {
+    let Some(owed) = known.execution.owed.iter().find(|owed| owed.number == attempt.number) else {
         let settled = Standing::Withdrawn("withdrawn: the action is no longer pending".to_owned());
         return Some(Screened::new(Audience::Customer, settled));
     };

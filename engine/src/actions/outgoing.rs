@@ -153,8 +153,7 @@ impl Resolve for AllowedOnly {
         let listed = self.0.clone();
         Box::pin(async move {
             let host = name.as_str().to_owned();
-            let found = tokio::net::lookup_host((host.as_str(), 0)).await;
-            let found = found.map(Vec::from_iter);
+            let found = tokio::net::lookup_host((host.as_str(), 0)).await.map(Vec::from_iter);
             let mut allowed: Vec<SocketAddr> = found.iter().flatten().copied().collect();
             allowed.retain(|a| is_allowed(a.ip()));
             if let Some(listed) = listed {

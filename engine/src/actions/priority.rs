@@ -39,8 +39,7 @@ impl Priority {
             let action = action_at(&compiled, &owed.action.place)?;
             Some(MessageClass::of(journey, action, customer))
         };
-        let pending = execution.owed.iter();
-        let mut classes = pending.skip_while(|owed| owed.number != number).map(class);
+        let mut classes = execution.owed.iter().skip_while(|owed| owed.number != number).map(class);
         match classes.next().flatten().unwrap_or_default() {
             MessageClass::Required | MessageClass::Staff => Priority::Urgent,
             _ if classes.any(|later| later == Some(MessageClass::Required)) => Priority::Urgent,
@@ -79,8 +78,9 @@ impl<T> Lanes<T> {
     }
 
     fn next_lane(&self) -> Option<usize> {
-        let mut waiting = (0..self.lanes.len()).filter(|lane| !self.lanes[*lane].is_empty());
-        waiting.find(|lane| self.streaks[*lane] < STREAK || self.is_lowest(*lane))
+        (0..self.lanes.len())
+            .filter(|lane| !self.lanes[*lane].is_empty())
+            .find(|lane| self.streaks[*lane] < STREAK || self.is_lowest(*lane))
     }
 
     fn is_lowest(&self, lane: usize) -> bool {

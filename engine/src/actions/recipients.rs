@@ -84,6 +84,8 @@ pub fn in_body(action: &Action) -> BTreeSet<String> {
         let name = name.to_ascii_lowercase().replace(['_', '-'], "");
         RECIPIENT_FIELDS.contains(&name.as_str())
     };
-    let values = body.iter().filter(|(name, _)| is_recipient(name));
-    values.flat_map(|(_, value)| Recipients::read(&value.to_string()).addresses).collect()
+    body.iter()
+        .filter(|(name, _)| is_recipient(name))
+        .flat_map(|(_, value)| Recipients::read(&value.to_string()).addresses)
+        .collect()
 }

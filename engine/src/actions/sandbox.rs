@@ -104,17 +104,19 @@ fn to_endpoint(
     let plain = Definition::default();
     let definition = space.definitions.get(name).map_or(&plain, |known| &**known);
     let call = definition.call(&attempt.action);
-    let request = call.and_then(|call| call.request(&attempt.idempotency_key(), body));
-    request.map(describe).map_err(|error| AttemptResult::Failed { error })
+    call.and_then(|call| call.request(&attempt.idempotency_key(), body))
+        .map(describe)
+        .map_err(|error| AttemptResult::Failed { error })
 }
 
 /// The parts of a request that anyone who can read executions may see. The endpoint's URL and headers are left out.
 pub(super) fn describe(request: Request) -> CapturedRequest {
     let encode = |fields: &[(String, String)]| {
-        let fields = fields.iter();
-        let fields =
-            fields.map(|(name, value)| format!("{}={}", escape(name, "[]"), escape(value, "")));
-        fields.collect::<Vec<_>>().join("&")
+        fields
+            .iter()
+            .map(|(name, value)| format!("{}={}", escape(name, "[]"), escape(value, "")))
+            .collect::<Vec<_>>()
+            .join("&")
     };
     let mut path = request.path;
     if !request.query.is_empty() {

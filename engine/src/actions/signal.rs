@@ -99,8 +99,7 @@ async fn send(context: &ActionContext, attempt: &Attempt, known_since: Time) -> 
 /// If the action takes its recipient from the signal that caused it, the time at which that signal occurred.
 async fn named_at(attempt: &Attempt) -> Result<Option<Time>, String> {
     let reads_signal = attempt.with_definition(|action, _| {
-        let mut expressions = action.to.iter().flat_map(|to| to.expressions());
-        expressions.any(|expression| expression.uses("signal"))
+        action.to.iter().flat_map(|to| to.expressions()).any(|expression| expression.uses("signal"))
     });
     let (Some(true), Some(shard)) = (reads_signal, attempt.shard.clone()) else {
         return Ok(None);
@@ -138,8 +137,7 @@ fn recipient(attempt: &Attempt) -> Result<Identifier, String> {
 }
 
 fn listed(wrong: &[Violation]) -> String {
-    let each = wrong.iter().map(|v| format!("{}: {}", v.field, v.description));
-    each.collect::<Vec<_>>().join("; ")
+    wrong.iter().map(|v| format!("{}: {}", v.field, v.description)).collect::<Vec<_>>().join("; ")
 }
 
 fn word(receipt: &v1::Receipt) -> &'static str {

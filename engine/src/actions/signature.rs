@@ -30,8 +30,7 @@ pub fn keys(secret: &str) -> Result<Vec<Vec<u8>>, String> {
     let several: Vec<&str> = if standard {
         secret.split_whitespace().collect()
     } else {
-        let lines = secret.lines().map(str::trim);
-        lines.filter(|line| !line.is_empty()).collect()
+        secret.lines().map(str::trim).filter(|line| !line.is_empty()).collect()
     };
     let mut keys = Vec::new();
     match several.len() {
@@ -106,8 +105,11 @@ pub fn is_signed(
     body: &[u8],
     header: &str,
 ) -> Result<bool, String> {
-    let given = header.split(' ').filter_map(|one| one.strip_prefix("v1,"));
-    let given: Vec<Vec<u8>> = given.filter_map(|one| READER.decode(one).ok()).collect();
+    let given: Vec<Vec<u8>> = header
+        .split(' ')
+        .filter_map(|one| one.strip_prefix("v1,"))
+        .filter_map(|one| READER.decode(one).ok())
+        .collect();
     let before = format!("{id}.{timestamp}.");
     Ok(matches(&accepted_keys(secret)?, &[before.as_bytes(), body], &given))
 }
@@ -231,8 +233,8 @@ mod tests {
 
     fn signed(secret: &str) -> Vec<String> {
         let body = br#"{"test": 2432232314}"#;
-        let header = sign(secret, "msg_p5jXN8AQM9LWM0D4loKWxJek", 1_614_265_330, body);
-        let header = header.expect("a signature");
+        let header =
+            sign(secret, "msg_p5jXN8AQM9LWM0D4loKWxJek", 1_614_265_330, body).expect("a signature");
         header.split(' ').map(str::to_owned).collect()
     }
 

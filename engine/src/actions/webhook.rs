@@ -204,8 +204,9 @@ fn retry_after(value: &str, now: Time) -> Duration {
         let seconds = value.parse().unwrap_or_default();
         Duration::try_from_secs_f64(seconds).unwrap_or(LASTS)
     } else {
-        let date = httpdate::parse_http_date(value).ok();
-        let date = date.and_then(|d| d.duration_since(std::time::UNIX_EPOCH).ok());
+        let date = httpdate::parse_http_date(value)
+            .ok()
+            .and_then(|d| d.duration_since(std::time::UNIX_EPOCH).ok());
         let now = Duration::from_micros(u64::try_from(now.0).unwrap_or(0));
         date.map_or(Duration::ZERO, |date| date.saturating_sub(now))
     };

@@ -78,8 +78,7 @@ impl WorkItem {
         let execution = customer.execution_by_id(id)?;
         let who = CustomerKey::new(&customer.workspace, customer.customer.key.clone());
         let owed = execution.owed.iter().find(|o| o.number == number);
-        let owed = owed.map(|owed| WorkItem::new(who, execution, owed));
-        owed.filter(|item| item.kind.is_work())
+        owed.map(|owed| WorkItem::new(who, execution, owed)).filter(|item| item.kind.is_work())
     }
 
     pub fn execution(&self) -> ExecutionId {
@@ -118,8 +117,11 @@ impl Inner {
     }
 
     fn number_of(&self, item: &WorkItem) -> Option<u64> {
-        let mut numbers = self.of.get(&item.customer.hash)?.iter().copied();
-        numbers.find(|number| self.items.get(number) == Some(item))
+        self.of
+            .get(&item.customer.hash)?
+            .iter()
+            .copied()
+            .find(|number| self.items.get(number) == Some(item))
     }
 
     fn add(&mut self, hash: u64, item: WorkItem) {
@@ -304,8 +306,12 @@ impl WorkBoard {
     /// Whether an item is on the board but not available to workers: either a leased call or a task.
     pub(crate) fn is_leased(&self, item: &WorkItem) -> bool {
         let inner = self.inner.lock();
-        let mut numbers = inner.of.get(&item.customer.hash).into_iter().flatten();
-        let number = numbers.find(|number| inner.items.get(number) == Some(item));
+        let number = inner
+            .of
+            .get(&item.customer.hash)
+            .into_iter()
+            .flatten()
+            .find(|number| inner.items.get(number) == Some(item));
         let free = inner.free.get(&Inner::queue(item));
         number.is_some_and(|number| free.is_none_or(|free| !free.contains(number)))
     }

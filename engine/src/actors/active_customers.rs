@@ -368,10 +368,12 @@ impl ActiveCustomers {
             drop(guard);
             self.passivate(idle_before(Instant::now()), keep);
         } else if inner.arrivals.begin_sweep(keep) {
-            let swept = inner.customers.extract_if(|key, row| {
-                row.can_passivate() && inner.arrivals.sweep(key.hash, row.stay, keep)
-            });
-            let swept: Vec<_> = swept.collect();
+            let swept: Vec<_> = inner
+                .customers
+                .extract_if(|key, row| {
+                    row.can_passivate() && inner.arrivals.sweep(key.hash, row.stay, keep)
+                })
+                .collect();
             drop(guard);
             drop(swept);
         }
@@ -390,16 +392,15 @@ impl ActiveCustomers {
     fn passivate(&self, since: Instant, keep: usize) {
         let mut inner = self.inner.lock();
         let is_idle = |row: &Row| matches!(row.state, State::Idle(_));
-        let idle = inner.customers.values().filter(|row| is_idle(row));
-        let mut times: Vec<Instant> = idle.map(|row| row.used).collect();
+        let mut times: Vec<Instant> =
+            inner.customers.values().filter(|row| is_idle(row)).map(|row| row.used).collect();
         let excess = inner.customers.len().saturating_sub(keep).min(times.len());
         let until = match excess.checked_sub(1) {
             Some(last) => since.max(*times.select_nth_unstable(last).1),
             None => since,
         };
-        let passivated =
-            inner.customers.extract_if(|_, row| row.used <= until && row.can_passivate());
-        let passivated: Vec<_> = passivated.collect();
+        let passivated: Vec<_> =
+            inner.customers.extract_if(|_, row| row.used <= until && row.can_passivate()).collect();
         inner.left.retain(|_, in_flight| in_flight.count() > 0);
         let awake = inner.customers.len();
         inner.customers.shrink_to(4 * awake);

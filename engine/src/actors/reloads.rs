@@ -34,8 +34,10 @@ impl Reloads {
             tokio::task::yield_now().await;
             self.read_batch(context).await;
         }
-        let answer = answer.await.map_err(|_| "the customer could not be read")?;
-        answer.map_err(|error| error.to_string())
+        answer
+            .await
+            .map_err(|_| "the customer could not be read")?
+            .map_err(|error| error.to_string())
     }
 
     async fn read_batch(&self, context: &Arc<ShardContext>) {

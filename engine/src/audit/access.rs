@@ -198,14 +198,16 @@ fn changed_fields(old: &Principal, new: &Principal) -> Vec<String> {
 
 /// A principal's profiles in one workspace, as text.
 fn profiles(principal: Option<&Principal>, place: &str) -> String {
-    let grants = principal.into_iter().flat_map(|p| &p.grants);
-    let each = grants.filter(|grant| grant.workspace == place).map(|grant| {
-        if grant.permissions.is_empty() {
-            grant.profile.clone()
-        } else {
-            format!("{} [{}]", grant.profile, grant.permissions.join(" "))
-        }
-    });
+    let each =
+        principal.into_iter().flat_map(|p| &p.grants).filter(|grant| grant.workspace == place).map(
+            |grant| {
+                if grant.permissions.is_empty() {
+                    grant.profile.clone()
+                } else {
+                    format!("{} [{}]", grant.profile, grant.permissions.join(" "))
+                }
+            },
+        );
     let each: Vec<_> = each.collect();
     if each.is_empty() { "none".to_owned() } else { each.join(", ") }
 }

@@ -49,8 +49,7 @@ pub(crate) fn append(
     index: u64,
     rows: Vec<AuditRow>,
 ) {
-    let each = rows.into_iter();
-    let linked = each.map(|row| link(chain.get_or_insert_default(), None, index, row));
+    let linked = rows.into_iter().map(|row| link(chain.get_or_insert_default(), None, index, row));
     history.queue_audit(None, &linked.collect::<Vec<_>>());
 }
 
@@ -219,8 +218,11 @@ fn describe(row: &mut Row, state: &CatalogState, change: &Change) {
         }
         Change::Workspace(change) => {
             let new = change.workspace.clone().unwrap_or_default();
-            let old = state.workspaces.get(&new.name).cloned();
-            let old = old.unwrap_or_else(|| workspaces::with_defaults(&new.name));
+            let old = state
+                .workspaces
+                .get(&new.name)
+                .cloned()
+                .unwrap_or_else(|| workspaces::with_defaults(&new.name));
             row.object(&new.name, "workspace", &new.name).compare(Some(&old), Some(&new)).detail("")
         }
         Change::Suppressions(change) => suppressions(row, state, change),
@@ -275,8 +277,10 @@ fn describe(row: &mut Row, state: &CatalogState, change: &Change) {
         Change::Backup(backup) => row.object("", "backup", &backup.id),
         Change::BeginRestored(_) => row.object("", "cluster", ""),
         Change::AcceptRestored(accepted) => {
-            let each = accepted.definitions.iter();
-            let names = each.map(|one| format!("{} {}/{}", one.kind, one.workspace, one.name));
+            let names = accepted
+                .definitions
+                .iter()
+                .map(|one| format!("{} {}/{}", one.kind, one.workspace, one.name));
             row.object("", "cluster", "").detail(names.collect::<Vec<_>>().join(", "))
         }
         Change::Level(level) => {
@@ -315,9 +319,12 @@ fn suppressions<'a>(
     state: &CatalogState,
     change: &stored::SuppressionChange,
 ) -> &'a mut Row {
-    let entries = change.add.iter().chain(&change.remove);
-    let entries = entries.filter(|s| !crate::catalog::topics::is_choice(s.reason));
-    let mut addresses = entries.map(|s| &s.address);
+    let mut addresses = change
+        .add
+        .iter()
+        .chain(&change.remove)
+        .filter(|s| !crate::catalog::topics::is_choice(s.reason))
+        .map(|s| &s.address);
     if let Some(first) = addresses.next()
         && addresses.all(|other| other == first)
     {

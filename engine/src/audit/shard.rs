@@ -18,8 +18,9 @@ pub(crate) fn row(
     let key = operation.key.as_deref();
     let workspace = &decision.workspace;
     let other = |merge: Option<&MergeId>| {
-        let identifier = merge.and_then(|merge| merge.key.clone());
-        identifier.map(|found| pseudonym_text(key, workspace, &identifier_from(found)))
+        merge
+            .and_then(|merge| merge.key.clone())
+            .map(|found| pseudonym_text(key, workspace, &identifier_from(found)))
     };
     let mut row = AuditRow {
         workspace: workspace.clone(),

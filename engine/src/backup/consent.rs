@@ -40,8 +40,11 @@ impl Logs {
 
 /// The hash that identifies a resent signal. It includes the customer, because signal IDs are unique only per customer.
 fn signal_hash(workspace: &str, signal: &v1::Signal) -> u64 {
-    let customer = signal.identifiers.iter().take(1);
-    let customer = customer.flat_map(|first| [first.name.as_str(), first.value.as_str()]);
+    let customer = signal
+        .identifiers
+        .iter()
+        .take(1)
+        .flat_map(|first| [first.name.as_str(), first.value.as_str()]);
     let mut hasher = Sha256::new();
     for part in customer.chain([workspace, signal.source.as_str(), signal.id.as_str()]) {
         hasher.update((part.len() as u64).to_le_bytes());

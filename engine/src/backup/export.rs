@@ -81,10 +81,11 @@ pub async fn mark_catalog(
     // Read the index after the state, so that no revision in the state is higher.
     let applied = catalog.group().figures().applied_index;
     let last_row = stored.rest.audit.as_ref().map_or(0, |chain| chain.number);
-    let encoded = tokio::task::spawn_blocking(move || (stored.hash(), stored.encode(PAGE_BYTES)));
-    let (hash, pages) = encoded.await.map_err(|e| e.to_string())?;
-    let rows = catalog.history().give_catalog_audit(last_row);
-    let mut rows = rows.map_err(|e| e.to_string())?;
+    let (hash, pages) =
+        tokio::task::spawn_blocking(move || (stored.hash(), stored.encode(PAGE_BYTES)))
+            .await
+            .map_err(|e| e.to_string())?;
+    let mut rows = catalog.history().give_catalog_audit(last_row).map_err(|e| e.to_string())?;
     let rows = std::iter::from_fn(move || rows.next_piece().transpose())
         .map(|piece| Ok(Part::CatalogAudit(piece?.into())));
     let answer = v1::MarkBackupResponse {

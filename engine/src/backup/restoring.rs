@@ -29,8 +29,8 @@ impl<'a> Restore<'a> {
     /// Reads a record or tombstone. If it has been evicted from memory, also returns its bucket's encoded bytes, which
     /// [`Self::decide`] needs as `returned`.
     pub fn record(&self, id: RecordId) -> Result<(Option<CustomerState>, Option<Bytes>), String> {
-        let found = read::bucket(&*self.shard(id).0, id.hash);
-        let (bucket, packed) = found.map_err(|e| e.to_string())?;
+        let (bucket, packed) =
+            read::bucket(&*self.shard(id).0, id.hash).map_err(|e| e.to_string())?;
         let record = tombstone::find(&bucket, id).map(CustomerState::without_trace);
         Ok((record, packed))
     }

@@ -69,9 +69,10 @@ async fn ask_all(
     step: Step,
     within: Duration,
 ) -> Result<Vec<BatchAnswer>, String> {
-    let answers = ask_each(cluster, batch, step, within).await;
-    let answers = answers.into_iter().enumerate();
-    answers
+    ask_each(cluster, batch, step, within)
+        .await
+        .into_iter()
+        .enumerate()
         .map(|(shard, answer)| answer.map_err(|why| format!("waiting for shard {shard}: {why}")))
         .collect()
 }
@@ -234,8 +235,10 @@ pub fn excess(list: &str, members: u64, at_most: u64, level: u32) -> Option<Stri
 pub async fn finish(cluster: &dyn Cluster) -> bool {
     let batches = cluster.catalog().batches.clone();
     let running = batches.in_state(BatchState::Running);
-    let at_work = running.chain(batches.in_state(BatchState::Cancelling));
-    let mut finished: Vec<_> = at_work.map(|batch| (batch, Vec::new())).collect();
+    let mut finished: Vec<_> = running
+        .chain(batches.in_state(BatchState::Cancelling))
+        .map(|batch| (batch, Vec::new()))
+        .collect();
     let is_at_work = !finished.is_empty();
     for shard in 0..cluster.shards() {
         if finished.is_empty() {
@@ -247,8 +250,10 @@ pub async fn finish(cluster: &dyn Cluster) -> bool {
             return true;
         };
         finished.retain_mut(|(batch, reasons)| {
-            let mut lists = answer.progress.iter();
-            let list = lists.find(|l| (l.batch, l.attempt) == (batch.number, batch.attempt));
+            let list = answer
+                .progress
+                .iter()
+                .find(|l| (l.batch, l.attempt) == (batch.number, batch.attempt));
             reasons.extend(list.iter().flat_map(|list| list.reasons.iter().cloned()));
             list.is_some_and(|list| list.pending == 0)
         });

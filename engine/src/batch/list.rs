@@ -109,9 +109,12 @@ impl List {
     pub fn entries(&self, from: usize) -> impl Iterator<Item = Entry> {
         let size = entry_bytes(&self.head);
         let mut offset = from % PAGE_ENTRIES * size;
-        let pages = self.pages.iter().skip(from / PAGE_ENTRIES);
-        let pages = pages.filter_map(move |page| page.get(std::mem::take(&mut offset)..));
-        pages.flat_map(move |page| page.chunks_exact(size)).map(decode)
+        self.pages
+            .iter()
+            .skip(from / PAGE_ENTRIES)
+            .filter_map(move |page| page.get(std::mem::take(&mut offset)..))
+            .flat_map(move |page| page.chunks_exact(size))
+            .map(decode)
     }
 
     /// The outcome of the entry at an index, and the reason for it.
@@ -188,8 +191,7 @@ impl List {
     /// Adds `count` results to the total for a verdict, and returns the verdict's index in `reasons`.
     fn count(&mut self, mut verdict: BatchVerdict, count: u64) -> u8 {
         let find = |reasons: &[BatchReason], verdict: &BatchVerdict| {
-            let mut known = reasons.iter();
-            known.position(|r| r.outcome == verdict.outcome && r.reason == verdict.reason)
+            reasons.iter().position(|r| r.outcome == verdict.outcome && r.reason == verdict.reason)
         };
         if self.reasons.len() >= REASONS && find(&self.reasons, &verdict).is_none() {
             verdict.reason.clear();
@@ -223,8 +225,8 @@ impl Lists {
 
     /// The progress of each complete list.
     pub fn progress(&self) -> Vec<stored::BatchProgress> {
-        let complete = self.iter().filter(|(_, list)| list.is_complete());
-        complete
+        self.iter()
+            .filter(|(_, list)| list.is_complete())
             .map(|(batch, list)| stored::BatchProgress {
                 batch,
                 attempt: list.head.attempt,

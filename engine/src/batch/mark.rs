@@ -48,8 +48,8 @@ impl Subject {
 
     /// The outcome that a customer's record has for this subject.
     pub fn outcome(self, customer: &Customer) -> Option<BatchOutcome> {
-        let mut marks = customer.activity.batches.iter();
-        let mark = marks.find(|mark| **mark & !OUTCOME_MASK == self.0)?;
+        let mark =
+            customer.activity.batches.iter().find(|mark| **mark & !OUTCOME_MASK == self.0)?;
         OUTCOMES.get((mark & OUTCOME_MASK) as usize).copied()
     }
 }
@@ -74,8 +74,7 @@ pub fn was_changed_by(
     (record, customer): (u64, &Customer),
     execution: ExecutionId,
 ) -> bool {
-    let mut batches = batches.iter().filter(|batch| **batch < BATCH_LIMIT);
-    batches.any(|&batch| {
+    batches.iter().filter(|batch| **batch < BATCH_LIMIT).any(|&batch| {
         let subject = Subject::execution(batch, execution);
         let marks = [subject.mark(BatchOutcome::Done), subject.reached()];
         marks.iter().any(|mark| customer.activity.batches.contains(mark)) || {

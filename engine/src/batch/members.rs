@@ -95,8 +95,10 @@ pub(super) fn list(
         };
         visit(context, (workspace, recipients), from, until, add)
     };
-    let records = context.listings.advance(batch, revision, scan)?;
-    let records = records.ok_or("its members are still being listed")?;
+    let records = context
+        .listings
+        .advance(batch, revision, scan)?
+        .ok_or("its members are still being listed")?;
     if ready_revision(context, workspace, recipients)? != revision {
         return Err(format!("{} was edited during the listing", recipients.name()));
     }

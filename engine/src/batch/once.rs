@@ -73,8 +73,7 @@ pub(super) fn follows_up(
     if saved.audience.rules_out_by_email(customer, now) {
         return true;
     }
-    let mut names = saved.audience.when.negated_texts().into_iter();
-    names.any(|name| match of_journey(name) {
+    saved.audience.when.negated_texts().into_iter().any(|name| match of_journey(name) {
         Some(name) => space.broadcasts.get(name).is_some_and(|one| has_entered(one, customer)),
         None => space.broadcasts.values().any(|one| {
             one.content.iter().any(|content| content.template == name) && has_entered(one, customer)

@@ -87,9 +87,12 @@ fn moving(context: &ShardContext) -> Result<Vec<stored::MovingExecution>, ReadEr
     let due: Vec<_> = {
         let state = context.state.lock();
         // A record that is frozen for a merge is always due immediately. Filter by due time first, which needs no decoding.
-        let slots = state.buckets.iter();
-        let due = slots.filter(|(_, slot)| slot.next_due() == Some(Time(i64::MIN)));
-        due.map(|(hash, slot)| (*hash, slot.clone())).collect()
+        state
+            .buckets
+            .iter()
+            .filter(|(_, slot)| slot.next_due() == Some(Time(i64::MIN)))
+            .map(|(hash, slot)| (*hash, slot.clone()))
+            .collect()
     };
     let mut moving = Vec::new();
     for (record, slot) in due {
@@ -127,8 +130,12 @@ async fn make_list(
     let view = context.view();
     let (snapshot, merge_steps, others) = {
         let state = context.state.lock();
-        let others = state.batches.iter().filter(|(other, _)| *other != batch);
-        let others: usize = others.map(|(other, list)| full_size(&view, other, &list.head)).sum();
+        let others: usize = state
+            .batches
+            .iter()
+            .filter(|(other, _)| *other != batch)
+            .map(|(other, list)| full_size(&view, other, &list.head))
+            .sum();
         (Snapshot::of(&state), state.merge_steps, others)
     };
     if wanted.paused {
@@ -184,8 +191,8 @@ async fn select(
     until: Instant,
 ) -> Result<Vec<Entry>, String> {
     let context = shard.context.clone();
-    let selection = context.view().selections.get(&batch).cloned();
-    let selection = selection.ok_or("its owner cannot read the batch")?;
+    let selection =
+        context.view().selections.get(&batch).cloned().ok_or("its owner cannot read the batch")?;
     // During a merge, several records can hold the same execution. Every shard builds this map from the same input, so the
     // execution is listed under only one of them.
     let holders: HashMap<ExecutionId, u64> =

@@ -153,8 +153,7 @@ impl Schedule {
         let group = self.group();
         let size = self.count(PAGE_TIME).min(PAGE as u32) / group * group;
         self.next = start + self.interval * size;
-        let times = (0..size).map(|n| start + self.interval * (n - n % group));
-        times.collect()
+        (0..size).map(|n| start + self.interval * (n - n % group)).collect()
     }
 }
 

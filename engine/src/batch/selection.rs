@@ -72,8 +72,7 @@ pub struct Snapshot(Vec<(u64, Slot)>);
 impl Snapshot {
     /// Takes a snapshot. This copies only pointers, so it is quick enough to run under the shard's lock.
     pub fn of(state: &ShardState) -> Snapshot {
-        let slots = state.buckets.iter();
-        let present = slots.filter(|(_, slot)| !matches!(slot, Slot::Evicted(..)));
+        let present = state.buckets.iter().filter(|(_, slot)| !matches!(slot, Slot::Evicted(..)));
         Snapshot(present.map(|(hash, slot)| (*hash, slot.clone())).collect())
     }
 }
@@ -101,8 +100,8 @@ impl Selection {
             "" => None,
             text => Some(Expression::parse(text).map_err(|refused| refused.message)?),
         };
-        let statuses = wire.statuses.iter().map(|status| status_from(*status));
-        let statuses: Result<Vec<_>, _> = statuses.collect();
+        let statuses: Result<Vec<_>, _> =
+            wire.statuses.iter().map(|status| status_from(*status)).collect();
         let executions = batch.executions.iter().map(|id| id.parse::<ExecutionId>());
         Ok(Selection {
             operation: Operation::new(operation),

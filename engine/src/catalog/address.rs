@@ -49,8 +49,10 @@ impl Recipients {
         for part in parts.map(str::trim) {
             let emails = part.split(|c: char| !is_one && c.is_whitespace());
             found.addresses.extend(emails.filter_map(email));
-            let id = WHATSAPP_DOMAINS.iter().find_map(|d| part.strip_suffix(d));
-            let id = id.or_else(|| part.strip_prefix("sip:")?.split('@').next());
+            let id = WHATSAPP_DOMAINS
+                .iter()
+                .find_map(|d| part.strip_suffix(d))
+                .or_else(|| part.strip_prefix("sip:")?.split('@').next());
             if id.is_some() || !part.contains('@') {
                 let phones = Phone::find_all(id.unwrap_or(part));
                 found.is_damaged |= phones.is_empty() && Phone::is_intended(part);

@@ -128,8 +128,7 @@ impl Batches {
 
     /// The batches in a state, oldest first.
     pub fn in_state(&self, state: BatchState) -> impl Iterator<Item = &CatalogBatch> {
-        let all = self.all.values().map(|batch| &**batch);
-        all.filter(move |batch| batch.state() == state)
+        self.all.values().map(|batch| &**batch).filter(move |batch| batch.state() == state)
     }
 
     /// The highest batch number assigned so far.
@@ -247,8 +246,11 @@ mod tests {
         let batches = Batches::from_stored(batches.to_stored());
         assert_eq!(batches.of("shop").count(), limits::BATCHES_KEPT + 1);
         assert_eq!(batches.of("bank").count(), 1);
-        let with_results = batches.all().filter(|batch| !batch.results_dropped);
-        let numbers: Vec<u64> = with_results.map(|batch| batch.number).collect();
+        let numbers: Vec<u64> = batches
+            .all()
+            .filter(|batch| !batch.results_dropped)
+            .map(|batch| batch.number)
+            .collect();
         assert_eq!(numbers, [150, 149, 148, 147, 1]);
     }
 }

@@ -140,8 +140,8 @@ fn copy_progress(broadcast: &mut CatalogBroadcast, batch: &CatalogBatch) {
 
 /// When a broadcast's emails are due.
 pub fn schedule(broadcast: &CatalogBroadcast) -> Schedule {
-    let content = broadcast.content.as_ref();
-    let (at, is_local) = content.map_or(("", false), |c| (c.at.as_str(), c.local));
+    let (at, is_local) =
+        broadcast.content.as_ref().map_or(("", false), |c| (c.at.as_str(), c.local));
     Schedule::stored(at, is_local, &broadcast.time_zone, Time(broadcast.starts_at))
 }
 
@@ -162,8 +162,8 @@ pub(crate) fn withdrawal(
     execution: &Execution,
     now: Time,
 ) -> Option<&'static str> {
-    let runs = customer.runs.iter();
-    let latest = runs.filter(|r| r.journey == execution.journey).map(|r| r.run).max();
+    let latest =
+        customer.runs.iter().filter(|r| r.journey == execution.journey).map(|r| r.run).max();
     let archived = customer.archived(broadcast.batch, &execution.journey);
     match broadcast.state() {
         BroadcastState::Cancelled => Some("withdrawn: the broadcast was cancelled"),
@@ -313,8 +313,10 @@ pub fn restore(
     now: Time,
 ) {
     for broadcast in broadcasts {
-        let mut all = batches.iter_mut().flat_map(|stored| &mut stored.batches);
-        let batch = all.find(|batch| batch.number == broadcast.batch);
+        let batch = batches
+            .iter_mut()
+            .flat_map(|stored| &mut stored.batches)
+            .find(|batch| batch.number == broadcast.batch);
         if broadcast.ended_at.is_none() {
             if let Some(batch) = batch {
                 copy_progress(broadcast, batch);

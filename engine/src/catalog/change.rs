@@ -375,8 +375,9 @@ impl Catalog {
         // Each kind of operation waits in its own queue, so that a flood of one kind cannot starve the others. The closure's
         // type name identifies the kind, because it includes the function that defines it.
         let lane = std::any::type_name_of_val(&prepare);
-        let turn = tokio::time::timeout_at(until, self.turns.take(lane)).await;
-        let turn = turn.map_err(|_| ChangeError::Busy)?;
+        let turn = tokio::time::timeout_at(until, self.turns.take(lane))
+            .await
+            .map_err(|_| ChangeError::Busy)?;
         self.await_confirmed_time(until).await?;
         // Prepare the change from everything that is committed.
         self.group.read_index(until).await.map_err(not_owner)?;

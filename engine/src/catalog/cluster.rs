@@ -78,8 +78,7 @@ impl ClusterState {
 
     /// The names of all nodes, including removed ones, for use in messages.
     pub fn names(&self) -> NodeNames {
-        let nodes = self.nodes.values();
-        nodes.map(|node| (node.id, node.name.clone())).collect()
+        self.nodes.values().map(|node| (node.id, node.name.clone())).collect()
     }
 
     pub(super) fn bootstrap(&mut self, index: u64, facts: &stored::Bootstrap) {

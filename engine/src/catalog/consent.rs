@@ -72,8 +72,10 @@ fn has_other_number(customer: &Customer, address: &str) -> bool {
 
 /// The normalised addresses that a customer's record has under `name`.
 pub fn addresses_of(customer: &Customer, name: &str) -> BTreeSet<String> {
-    let texts = consent::addresses(customer, name).into_iter();
-    texts.flat_map(|text| Recipients::read(&text).addresses).collect()
+    consent::addresses(customer, name)
+        .into_iter()
+        .flat_map(|text| Recipients::read(&text).addresses)
+        .collect()
 }
 
 impl CatalogState {
@@ -108,8 +110,10 @@ impl CatalogState {
         if let Some(Phone::International(digits) | Phone::Bare(digits)) = Phone::read(listed) {
             forms.extend(dialling::forms(&Phone::International(digits), None));
         }
-        let mut hashes = forms.iter().map(|form| hashed_address(workspace, form));
-        hashes.any(|hashed| self.erasures.of_address(&hashed).next().is_some())
+        forms
+            .iter()
+            .map(|form| hashed_address(workspace, form))
+            .any(|hashed| self.erasures.of_address(&hashed).next().is_some())
     }
 
     /// The entries for any spelling of an address as they are stored, including those that an erasure has hashed.

@@ -55,8 +55,7 @@ impl EntryCaps {
     /// Today's entries through each of a version's rules with `per_day`. Pass a version from the catalog's view, which knows
     /// the workspace's time zone. Alerts should report the rules with [`DailyEntries::has_refused`].
     pub fn today(&self, workspace: &str, journey: &Compiled, now: Time) -> Vec<DailyEntries> {
-        let rules = journey.entry.iter().enumerate();
-        let daily = rules.filter_map(|(number, rule)| {
+        let daily = journey.entry.iter().enumerate().filter_map(|(number, rule)| {
             let cap = journey.daily_cap(rule, now)?;
             let counter = self.counter(workspace, &journey.name, &cap.counter);
             Some(DailyEntries {
@@ -113,16 +112,17 @@ impl EntryCaps {
     }
 
     pub(super) fn to_stored(&self) -> Vec<CatalogEntryCap> {
-        let caps = self.0.iter();
-        caps.map(|((workspace, journey, name), counter)| CatalogEntryCap {
-            workspace: workspace.clone(),
-            journey: journey.clone(),
-            counter: name.clone(),
-            tickets: counter.tickets.iter().copied().collect(),
-            expires: counter.expires.map(|time| time.0),
-            has_refused: counter.has_refused,
-        })
-        .collect()
+        self.0
+            .iter()
+            .map(|((workspace, journey, name), counter)| CatalogEntryCap {
+                workspace: workspace.clone(),
+                journey: journey.clone(),
+                counter: name.clone(),
+                tickets: counter.tickets.iter().copied().collect(),
+                expires: counter.expires.map(|time| time.0),
+                has_refused: counter.has_refused,
+            })
+            .collect()
     }
 
     pub(super) fn from_stored(caps: Vec<CatalogEntryCap>) -> EntryCaps {

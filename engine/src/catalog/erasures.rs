@@ -146,8 +146,7 @@ impl Erasures {
 
     /// Each workspace with erasures, and the last time that one of them removed data.
     pub fn erased_until(&self) -> impl Iterator<Item = (&str, i64)> {
-        let times = self.erased_until.iter();
-        times.map(|(workspace, until)| (workspace.as_str(), *until))
+        self.erased_until.iter().map(|(workspace, until)| (workspace.as_str(), *until))
     }
 
     /// Adds or replaces an erasure.

@@ -93,8 +93,12 @@ mod tests {
         let mut streams =
             [CatalogEventStream { progress: progress(1, [5, 20]), ..Default::default() }];
         restore(&mut streams, &[10, 10]);
-        let cursor = streams[0].progress.iter().flat_map(|p| &p.cursor);
-        let cursor: Vec<_> = cursor.map(|p| (p.index, p.customer)).collect();
+        let cursor: Vec<_> = streams[0]
+            .progress
+            .iter()
+            .flat_map(|p| &p.cursor)
+            .map(|p| (p.index, p.customer))
+            .collect();
         assert_eq!(cursor, [(5, 7), (10, u64::MAX)]);
     }
 }

@@ -63,18 +63,24 @@ impl OfHook {
 
     /// The links to the customers who should receive an event's signal; empty while the event must wait.
     pub fn route(&self, event: &KeptEvent) -> Vec<RecordLink> {
-        let time = event.signal.as_ref().and_then(|signal| signal.time);
-        let time = time.unwrap_or(event.at).min(event.at);
-        let mut routes = event.records.iter().map(|key| self.records.holders(key, time));
-        routes.find(|links| !links.is_empty()).unwrap_or_default()
+        let time =
+            event.signal.as_ref().and_then(|signal| signal.time).unwrap_or(event.at).min(event.at);
+        event
+            .records
+            .iter()
+            .map(|key| self.records.holders(key, time))
+            .find(|links| !links.is_empty())
+            .unwrap_or_default()
     }
 
     /// Whether one of an event's records is shared and has just been linked. Senders report each of a record's customers in
     /// a separate request, so more may be on their way.
     pub fn is_settling(&self, event: &KeptEvent, now: i64) -> bool {
-        let keys = event.records.iter();
-        let mut times = keys.filter_map(|key| self.records.shared_at(key));
-        times.any(|time| (now - time).abs() < SETTLING)
+        event
+            .records
+            .iter()
+            .filter_map(|key| self.records.shared_at(key))
+            .any(|time| (now - time).abs() < SETTLING)
     }
 
     fn change(&mut self, change: stored::HookDataChange, at: i64, erasures: &Erasures) {
@@ -192,8 +198,7 @@ impl HookData {
 
     /// The workspace, name and data of every hook that has had any.
     pub fn all(&self) -> impl Iterator<Item = (&str, &str, &OfHook)> {
-        let all = self.0.iter();
-        all.map(|((workspace, hook), data)| (workspace.as_str(), hook.as_str(), data))
+        self.0.iter().map(|((workspace, hook), data)| (workspace.as_str(), hook.as_str(), data))
     }
 
     /// The number of records of all hooks.
@@ -212,8 +217,10 @@ impl HookData {
     }
 
     pub(super) fn stored_bytes(&self) -> usize {
-        let each = self.0.values();
-        each.map(|data| data.records.bytes() + data.waiting.bytes() + data.dropped.bytes()).sum()
+        self.0
+            .values()
+            .map(|data| data.records.bytes() + data.waiting.bytes() + data.dropped.bytes())
+            .sum()
     }
 
     pub(super) fn change(

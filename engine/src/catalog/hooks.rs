@@ -71,8 +71,9 @@ impl Hooks {
         }
         self.hooks.values().find(|hook| {
             let old = hook.generation.checked_sub(1).filter(|_| hook.old_until > now);
-            let mut generations = std::iter::once(hook.generation).chain(old);
-            generations.any(|generation| self.token(hook, generation) == token)
+            std::iter::once(hook.generation)
+                .chain(old)
+                .any(|generation| self.token(hook, generation) == token)
         })
     }
 

@@ -159,8 +159,9 @@ impl PackedMap {
             let (Ok(first) | Err(first)) = leaf.find(key);
             let branches = self.root[b + 1..].iter().flat_map(|branch| branch.iter());
             let later = self.root[b][l + 1..].iter().chain(branches);
-            let own = (first..leaf.slots.len()).map(move |at| leaf.entry(at));
-            own.chain(later.flat_map(|leaf| leaf.entries()))
+            (first..leaf.slots.len())
+                .map(move |at| leaf.entry(at))
+                .chain(later.flat_map(|leaf| leaf.entries()))
         });
         entries.into_iter().flatten()
     }
@@ -170,8 +171,8 @@ impl PackedMap {
         let entries = self.locate(key).map(|(b, l)| {
             let leaf = &self.root[b][l];
             let end = leaf.find(key).map_or_else(|at| at, |at| at + 1);
-            let branches = self.root[..b].iter().flat_map(|branch| branch.iter());
-            let earlier = branches.chain(&self.root[b][..l]);
+            let earlier =
+                self.root[..b].iter().flat_map(|branch| branch.iter()).chain(&self.root[b][..l]);
             let own = (0..end).map(move |at| leaf.entry(at));
             earlier.flat_map(|leaf| leaf.entries()).chain(own).rev()
         });
@@ -180,9 +181,10 @@ impl PackedMap {
 
     /// Converts all entries in order. The iterator owns a snapshot of the map.
     pub fn snapshot<T>(&self, convert: fn(Entry<'_>) -> T) -> impl Iterator<Item = T> + use<T> {
-        let branches = Vec::clone(&self.root).into_iter();
-        let leaves = branches.flat_map(Arc::unwrap_or_clone);
-        leaves.flat_map(move |leaf| (0..leaf.slots.len()).map(move |at| convert(leaf.entry(at))))
+        Vec::clone(&self.root)
+            .into_iter()
+            .flat_map(Arc::unwrap_or_clone)
+            .flat_map(move |leaf| (0..leaf.slots.len()).map(move |at| convert(leaf.entry(at))))
     }
 }
 
@@ -251,8 +253,11 @@ mod tests {
         let before = map.clone();
         map.insert(b"+15550001000", b"b");
         let [ours, theirs] = [&map, &before].map(|map| map.root.iter().flat_map(|b| b.iter()));
-        let unshared = ours.zip(theirs).filter(|(a, b)| !Arc::ptr_eq(a, b));
-        let copied: usize = unshared.map(|(leaf, _)| leaf.bytes.len()).sum();
+        let copied: usize = ours
+            .zip(theirs)
+            .filter(|(a, b)| !Arc::ptr_eq(a, b))
+            .map(|(leaf, _)| leaf.bytes.len())
+            .sum();
         assert!((1..=LEAF_BYTES).contains(&copied), "{copied}");
     }
 }

@@ -111,8 +111,8 @@ impl CatalogDecoder {
         };
         self.merge(encoded).map_err(|error| error.to_string())?;
         if let Some((number, left)) = self.inside {
-            let left = left.checked_sub(field.end);
-            let left = left.ok_or("an entry extends past the end of its list")?;
+            let left =
+                left.checked_sub(field.end).ok_or("an entry extends past the end of its list")?;
             self.inside = (left > 0).then_some((number, left));
         }
         Ok(Some(field.end))

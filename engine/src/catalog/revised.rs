@@ -135,8 +135,7 @@ impl<T: Stored> Revised<T> {
 
     /// A workspace's items, sorted by name.
     pub fn of<'a>(&'a self, workspace: &'a str) -> impl Iterator<Item = &'a Arc<T>> {
-        let all = self.0.iter();
-        all.filter(move |(key, _)| key.0 == workspace).map(|(_, one)| one)
+        self.0.iter().filter(move |(key, _)| key.0 == workspace).map(|(_, one)| one)
     }
 
     pub fn all(&self) -> impl Iterator<Item = &Arc<T>> {

@@ -13,8 +13,10 @@ fn hash(address: &str) -> String {
 /// The workspaces that a person leaves if their record becomes `after`, or is deleted.
 pub fn departures(before: &Principal, after: Option<&Principal>) -> Vec<Departure> {
     let kept = after.map_or(&[][..], |after| &after.grants);
-    let places = before.grants.iter().map(|grant| &grant.workspace);
-    places
+    before
+        .grants
+        .iter()
+        .map(|grant| &grant.workspace)
         .filter(|place| !kept.iter().any(|grant| grant.workspace == **place))
         .map(|place| Departure { person: hash(&before.name), workspace: place.clone() })
         .collect()

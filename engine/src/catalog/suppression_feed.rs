@@ -133,8 +133,12 @@ impl SuppressionFeed {
     pub fn of_address(&self, workspace: &str, hashed: &str) -> Vec<StreamedSuppression> {
         let start = format!("{workspace}\0").into_bytes();
         let end = fingerprint(hashed);
-        let all = self.0.ascending(&start).take_while(|(key, _)| key.starts_with(&start));
-        all.filter(|(key, _)| key.ends_with(&end)).map(|(_, value)| unpack(value)).collect()
+        self.0
+            .ascending(&start)
+            .take_while(|(key, _)| key.starts_with(&start))
+            .filter(|(key, _)| key.ends_with(&end))
+            .map(|(_, value)| unpack(value))
+            .collect()
     }
 
     /// Removes a stream's oldest changes.

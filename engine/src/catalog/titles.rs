@@ -10,8 +10,11 @@ pub struct Titles(BTreeMap<String, BTreeMap<String, String>>);
 impl Titles {
     /// A workspace's signal types and their titles, sorted by type.
     pub fn of(&self, workspace: &str) -> impl Iterator<Item = (&str, &str)> {
-        let all = self.0.get(workspace).into_iter().flatten();
-        all.map(|(kind, title)| (kind.as_str(), title.as_str()))
+        self.0
+            .get(workspace)
+            .into_iter()
+            .flatten()
+            .map(|(kind, title)| (kind.as_str(), title.as_str()))
     }
 
     pub fn get(&self, workspace: &str, kind: &str) -> Option<&str> {

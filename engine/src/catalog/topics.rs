@@ -71,8 +71,10 @@ impl Subscriber {
 impl CatalogState {
     /// The entries that are listed under a person's identifiers.
     pub fn own_choices(&self, workspace: &str, who: &Subscriber) -> Vec<Suppression> {
-        let keys = who.keys(workspace).into_iter();
-        keys.flat_map(|key| self.suppressions.listed_as(workspace, &key)).collect()
+        who.keys(workspace)
+            .into_iter()
+            .flat_map(|key| self.suppressions.listed_as(workspace, &key))
+            .collect()
     }
 
     /// Whether a person is subscribed to each of the policy's topics, followed by any other topics that they have unsubscribed

@@ -25,8 +25,7 @@ pub fn is_same(one: &ChangedDefinition, other: &ChangedDefinition) -> bool {
 impl ClusterState {
     /// The definitions that wait for a decision.
     pub fn undecided(&self) -> impl Iterator<Item = &ChangedDefinition> {
-        let changed = self.restored.iter().flat_map(|restore| &restore.changed);
-        changed.filter(|entry| entry.waiting)
+        self.restored.iter().flat_map(|restore| &restore.changed).filter(|entry| entry.waiting)
     }
 
     pub fn is_undecided(&self, kind: &str, workspace: &str, name: &str) -> bool {

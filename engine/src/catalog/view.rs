@@ -117,8 +117,11 @@ impl View {
             let text = paths.versions.last().map_or("", |v| v.text.as_str());
             match Definition::read(text) {
                 Ok(definition) => {
-                    let to = view.workspaces.entry(paths.workspace.clone());
-                    to.or_default().paths.push(definition);
+                    view.workspaces
+                        .entry(paths.workspace.clone())
+                        .or_default()
+                        .paths
+                        .push(definition);
                 }
                 Err(error) => {
                     let workspace = &paths.workspace;

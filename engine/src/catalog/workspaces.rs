@@ -142,8 +142,11 @@ impl CatalogState {
         for kind in TextKind::ALL {
             names.extend(self.texts(*kind).workspaces());
         }
-        let accounts = self.access.principals().flat_map(|one| &one.account);
-        let places = accounts.map(|account| account.workspace.as_str());
+        let places = self
+            .access
+            .principals()
+            .flat_map(|one| &one.account)
+            .map(|account| account.workspace.as_str());
         names.extend(places.filter(|place| *place != crate::access::EVERYWHERE));
         names.extend(self.views.workspaces());
         names.extend(self.event_streams.workspaces());

@@ -234,8 +234,10 @@ impl Trust {
 
     /// Notes a jump, and returns how long it has lasted.
     fn observe(&mut self, now: Reading, offset: i64, pauses: bool) -> Span {
-        let same = self.jump.filter(|jump| is_within(jump.offset, offset, TOLERANCE));
-        let since = same.map_or(now.steady, |jump| jump.since);
+        let since = self
+            .jump
+            .filter(|jump| is_within(jump.offset, offset, TOLERANCE))
+            .map_or(now.steady, |jump| jump.since);
         self.jump = Some(Jump { offset, since, pauses });
         Span(now.steady.0 - since.0)
     }
@@ -273,9 +275,11 @@ pub fn is_within(one: i64, other: i64, limit: Span) -> bool {
 fn agreed(peers: impl Iterator<Item = i64>, own: i64, quorum: usize, current: i64) -> Option<i64> {
     let mut offsets: Vec<i64> = peers.chain([own]).collect();
     offsets.sort_unstable();
-    let ranges = offsets.windows(quorum.max(1)).map(|w| (w[0], w[w.len() - 1]));
-    let agreeing = ranges.filter(|(low, high)| is_within(*low, *high, TOLERANCE));
-    let (low, high) = agreeing.min_by_key(|(low, high)| high - low)?;
+    let (low, high) = offsets
+        .windows(quorum.max(1))
+        .map(|w| (w[0], w[w.len() - 1]))
+        .filter(|(low, high)| is_within(*low, *high, TOLERANCE))
+        .min_by_key(|(low, high)| high - low)?;
     let offset = if low.abs_diff(current) <= high.abs_diff(current) { low } else { high };
     Some(if is_within(own, offset, NEGLIGIBLE) { own } else { offset })
 }

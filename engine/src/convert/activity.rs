@@ -6,8 +6,7 @@ use sojourn_journey::time::Time;
 use sojourn_proto::stored;
 
 pub(crate) fn activity_to(activity: &Activity) -> Option<stored::Activity> {
-    let signals = activity.signals.iter();
-    let signals = signals.map(|(kind, occurrences)| stored::Occurrences {
+    let signals = activity.signals.iter().map(|(kind, occurrences)| stored::Occurrences {
         r#type: kind.clone(),
         first: occurrences.first.0,
         last: occurrences.last.0,

@@ -6,8 +6,11 @@ use sojourn_proto::stored::{self, broadcast_archive::Group};
 
 pub(super) fn archive_to(archive: &Archive) -> stored::BroadcastArchive {
     let groups = archive.groups.iter().map(|(&(customer, run), batches)| {
-        let pairs = batches.iter().zip([&0].into_iter().chain(batches));
-        let steps = pairs.map(|(batch, previous)| batch - previous).collect();
+        let steps = batches
+            .iter()
+            .zip([&0].into_iter().chain(batches))
+            .map(|(batch, previous)| batch - previous)
+            .collect();
         Group { customer, run, steps }
     });
     stored::BroadcastArchive { groups: groups.collect(), highest_run: archive.highest_run }

@@ -28,8 +28,11 @@ pub(super) fn pattern_to((place, seen): (&String, &Vec<RecentSignal>)) -> wire::
 }
 
 pub(super) fn pattern_from(pattern: wire::Pattern) -> (String, Vec<RecentSignal>) {
-    let seen = pattern.steps.into_iter().zip(pattern.times);
-    let seen = seen.map(|(step, at)| RecentSignal { step, at: Time(at) });
+    let seen = pattern
+        .steps
+        .into_iter()
+        .zip(pattern.times)
+        .map(|(step, at)| RecentSignal { step, at: Time(at) });
     (pattern.place, seen.collect())
 }
 

@@ -37,17 +37,18 @@ pub(super) fn assigned_from(assigned: v1::event::Assigned) -> Assigned {
 }
 
 pub(super) fn assignments_to(assignments: &Assignments) -> Vec<stored::Assignment> {
-    let all = assignments.iter();
-    all.map(|((journey, split), one)| stored::Assignment {
-        journey: journey.clone(),
-        split: split.clone(),
-        group: one.group.clone(),
-        version: one.version,
-        at: one.at.0,
-        counted: one.counted,
-        merges_across: one.merges_across,
-    })
-    .collect()
+    assignments
+        .iter()
+        .map(|((journey, split), one)| stored::Assignment {
+            journey: journey.clone(),
+            split: split.clone(),
+            group: one.group.clone(),
+            version: one.version,
+            at: one.at.0,
+            counted: one.counted,
+            merges_across: one.merges_across,
+        })
+        .collect()
 }
 
 pub(super) fn assignments_from(stored: Vec<stored::Assignment>) -> Assignments {
@@ -65,8 +66,7 @@ pub(super) fn assignments_from(stored: Vec<stored::Assignment>) -> Assignments {
 }
 
 pub(super) fn counter_to((split, counts): (&String, &SplitTally)) -> stored::SplitCounter {
-    let groups = counts.groups.iter();
-    let groups = groups.map(|(group, counts)| stored::GroupCounter {
+    let groups = counts.groups.iter().map(|(group, counts)| stored::GroupCounter {
         group: group.clone(),
         customers: counts.customers,
         goals: counts.goals,

@@ -55,8 +55,7 @@ pub fn next_to(workspace: &str, next: &Next) -> v1::TriedNext {
 }
 
 fn part_to(workspace: &str, customer: Option<&Identifier>, part: &PartOutcome) -> v1::ReceiptPart {
-    let started = customer.filter(|_| part.run > 0);
-    let execution = started.map(|customer| {
+    let execution = customer.filter(|_| part.run > 0).map(|customer| {
         let key = Key {
             customer: customer.clone(),
             journey: part.journey.clone(),

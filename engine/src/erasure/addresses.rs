@@ -127,8 +127,11 @@ impl<'a> AddressBook<'a> {
     /// Whether an address belongs to someone else. A third party's address counts as the customer's if it is the only way to
     /// reach them.
     fn is_someone_elses(&self, address: &str) -> bool {
-        let own = self.held.iter().filter(|(name, _)| fields::holder(name) == Holder::Customer);
-        let mut own = own.flat_map(|(_, held)| held);
+        let mut own = self
+            .held
+            .iter()
+            .filter(|(name, _)| fields::holder(name) == Holder::Customer)
+            .flat_map(|(_, held)| held);
         self.colleagues.contains(address)
             || (self.third_parties.contains(address)
                 && own.any(|one| one.contains('@') == address.contains('@')))
@@ -156,8 +159,7 @@ impl<'a> AddressBook<'a> {
                 // it is not this customer's.
                 let source = journey.and_then(|journey| journey.versions.get(&version));
                 if let Some(source) = source.filter(|_| !addresses.is_empty()) {
-                    let fixed = self.fixed.entry((name.to_owned(), version));
-                    let fixed = fixed.or_insert_with(|| {
+                    let fixed = self.fixed.entry((name.to_owned(), version)).or_insert_with(|| {
                         Recipients::read(&source.text.replace('\'', "\"")).addresses
                     });
                     addresses.retain(|address| !fixed.contains(address));
@@ -189,8 +191,8 @@ impl<'a> AddressBook<'a> {
     /// The customer's addresses, normalised.
     pub fn addresses(&self) -> BTreeSet<String> {
         let is_own = |address: &&String| !self.is_someone_elses(address);
-        let recipients = self.recipients.iter().filter(is_own);
-        let mut all: BTreeSet<String> = recipients.chain(&self.declared).cloned().collect();
+        let mut all: BTreeSet<String> =
+            self.recipients.iter().filter(is_own).chain(&self.declared).cloned().collect();
         for (name, held) in &self.held {
             let holder = fields::holder(name);
             if holder == Holder::Customer || *name == self.customer.key.name {

@@ -49,8 +49,10 @@ fn words(name: &str) -> Vec<String> {
 }
 
 fn is_among(word: &str, lists: &[&str]) -> bool {
-    let mut listed = lists.iter().flat_map(|list| list.split(' '));
-    listed.any(|one| one == word || Some(one) == word.strip_suffix('s'))
+    lists
+        .iter()
+        .flat_map(|list| list.split(' '))
+        .any(|one| one == word || Some(one) == word.strip_suffix('s'))
 }
 
 pub(super) fn holder(name: &str) -> Holder {
@@ -207,9 +209,14 @@ pub(super) fn of(customer: &Customer) -> impl Iterator<Item = Field> {
 /// The identifiers that this customer has used but does not own, because of a link conflict or an
 /// unlink.
 pub(super) fn foreign(customer: &Customer) -> impl Iterator<Item = Field> {
-    let conflicts = customer.links.conflicts.iter().map(|c| &c.identifier);
-    let all = conflicts.chain(&customer.links.separated);
-    all.filter(|one| !customer.owns(one)).map(|one| Field::identifier(&one.name, &one.value))
+    customer
+        .links
+        .conflicts
+        .iter()
+        .map(|c| &c.identifier)
+        .chain(&customer.links.separated)
+        .filter(|one| !customer.owns(one))
+        .map(|one| Field::identifier(&one.name, &one.value))
 }
 
 #[cfg(test)]

@@ -75,8 +75,11 @@ pub fn inspect(
             Cause::Signal(signal) => {
                 found.signals += 1;
                 let is_recent = decision.at >= dedup_start;
-                let named = signal.identifiers.iter().filter(|_| is_recent);
-                let named = named.filter_map(|sent| Identifier::new(&sent.name, &sent.value).ok());
+                let named = signal
+                    .identifiers
+                    .iter()
+                    .filter(|_| is_recent)
+                    .filter_map(|sent| Identifier::new(&sent.name, &sent.value).ok());
                 for key in named.filter(|key| *key != customer.key) {
                     let record = RecordId::of(workspace, &key);
                     let hash = id_hash(record.hash, &signal.source, &signal.id);
@@ -104,8 +107,11 @@ pub fn inspect(
     if let Some(at) = definitions.state.opt_out_to_keep(workspace, customer) {
         // Suppress the current address even if another customer owns it as an identifier, because
         // this customer's messages still go there.
-        let current = ADDRESSES.iter().filter_map(|name| customer.address(name));
-        let current = current.flat_map(|text| Recipients::read(&text).addresses).collect();
+        let current = ADDRESSES
+            .iter()
+            .filter_map(|name| customer.address(name))
+            .flat_map(|text| Recipients::read(&text).addresses)
+            .collect();
         found.opted_out = addresses.union(&current).map(hashed).collect();
         found.opted_out_at = at;
     }

@@ -38,8 +38,7 @@ pub fn only_opts_out(signal: &Signal) -> bool {
 
 /// The email addresses and phone numbers that a signal gives for its customer.
 pub fn addresses(signal: &Signal) -> Vec<String> {
-    let identifiers = signal.identifiers.iter();
-    let identifiers = identifiers.filter(|i| ADDRESSES.contains(&i.name.as_str()));
+    let identifiers = signal.identifiers.iter().filter(|i| ADDRESSES.contains(&i.name.as_str()));
     let attributes = ADDRESSES.iter().filter_map(|name| signal.attributes.get(*name));
     // The signal of an unsubscribe link names the address that received it.
     let to = signal.data.get("to").filter(|_| signal.kind == consent::UNSUBSCRIBED_SIGNAL);

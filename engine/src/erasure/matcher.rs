@@ -52,8 +52,9 @@ enum Term {
 
 impl Term {
     fn of(self, workspace: &str, parts: &[&str]) -> u64 {
-        let parts = std::iter::once(&workspace).chain(parts);
-        parts.fold(self as u64, |hash, part| xxh3_64_with_seed(part.as_bytes(), hash))
+        std::iter::once(&workspace)
+            .chain(parts)
+            .fold(self as u64, |hash, part| xxh3_64_with_seed(part.as_bytes(), hash))
     }
 }
 

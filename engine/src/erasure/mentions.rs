@@ -58,8 +58,12 @@ impl Mentions {
     /// Whether any of these packed customers has a conflict with an erased one.
     pub(crate) fn are_in_packed(&self, packed: &[u8]) -> bool {
         unpack(packed).unwrap_or_default().iter().any(|record| {
-            let mut conflicts = record.customer.links.conflicts.iter();
-            conflicts.any(|conflict| self.concerns(&record.workspace, conflict))
+            record
+                .customer
+                .links
+                .conflicts
+                .iter()
+                .any(|conflict| self.concerns(&record.workspace, conflict))
         })
     }
 
@@ -127,8 +131,7 @@ impl Mentions {
             && note.match_indices(':').any(|(colon, _)| {
                 let name = note[..colon].rsplit(' ').next().unwrap_or_default();
                 let rest = &note[colon + 1..];
-                let ends = rest.match_indices([' ', ',']).map(|(end, _)| end);
-                ends.chain([rest.len()]).any(|end| {
+                rest.match_indices([' ', ',']).map(|(end, _)| end).chain([rest.len()]).any(|end| {
                     let key = Identifier { name: name.to_owned(), value: rest[..end].to_owned() };
                     self.has(RecordId::of(workspace, &key), at)
                 })

@@ -14,8 +14,10 @@ static BEFORE_QUOTE: LazyLock<Option<Regex>> = LazyLock::new(|| {
 
 /// An error message, cut off after the status code so that the quoted reply is dropped.
 pub fn without_quote(error: &str) -> &str {
-    let found = BEFORE_QUOTE.as_ref().and_then(|words| words.find(error));
-    found.map_or(error, |words| &error[..words.end()])
+    BEFORE_QUOTE
+        .as_ref()
+        .and_then(|words| words.find(error))
+        .map_or(error, |words| &error[..words.end()])
 }
 
 /// Shortens an error to [`without_quote`].

@@ -73,8 +73,11 @@ pub fn for_actor(
         found => found,
     };
     let mut known = found.map(CustomerState::without_trace);
-    let vacant = known.as_mut().filter(|known| known.is_tombstone());
-    let is_vacant = vacant.map(|known| known.revive(workspace, key)).is_some();
+    let is_vacant = known
+        .as_mut()
+        .filter(|known| known.is_tombstone())
+        .map(|known| known.revive(workspace, key))
+        .is_some();
     (known, is_vacant)
 }
 

@@ -36,8 +36,7 @@ fn type_of(event: &Event) -> Option<&'static str> {
 
 /// The parts of real journeys, as opposed to those that are generated for broadcasts.
 fn parts(decision: &Decision) -> impl Iterator<Item = &DecisionPart> {
-    let all = decision.parts.iter();
-    all.filter(|part| broadcast::of_journey(&part.journey).is_none())
+    decision.parts.iter().filter(|part| broadcast::of_journey(&part.journey).is_none())
 }
 
 /// Whether any stream could need a decision, either for its events or because it is a merge, across

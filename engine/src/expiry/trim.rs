@@ -53,8 +53,7 @@ impl Trim {
         }
         let is_lasting =
             |event: &Event| !matches!(decision.cause, Cause::Signal(_)) || !is_incidental(event);
-        let parts = decision.parts.iter();
-        let mut keeps = parts.map(|part| {
+        let mut keeps = decision.parts.iter().map(|part| {
             part.events.iter().any(is_lasting) && self.kept.contains(&decision.execution_id(part))
         });
         // Keep merge steps if any execution is kept, because they record where it came from or went.

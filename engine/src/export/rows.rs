@@ -120,8 +120,9 @@ pub fn columns(table: ExportTable, level: u32) -> Vec<v1::ExportColumn> {
         ExportTable::Merges => MERGES.to_vec(),
         ExportTable::Messages => MESSAGES.to_vec(),
     };
-    let all = own.into_iter().chain([("exported_at", Type::Time)]);
-    all.map(|(name, kind)| v1::ExportColumn { name: name.to_owned(), r#type: kind.into() })
+    own.into_iter()
+        .chain([("exported_at", Type::Time)])
+        .map(|(name, kind)| v1::ExportColumn { name: name.to_owned(), r#type: kind.into() })
         .collect()
 }
 
@@ -205,8 +206,8 @@ fn signal(
     if !is_selected {
         return None;
     }
-    let identifiers = sent.identifiers.iter();
-    let identifiers = identifiers.map(|i| serde_json::json!({ "name": i.name, "value": i.value }));
+    let identifiers =
+        sent.identifiers.iter().map(|i| serde_json::json!({ "name": i.name, "value": i.value }));
     let executions = reached().map(|part| decision.execution_id(part).to_string());
     Some(row([
         text(id),
@@ -367,8 +368,8 @@ pub(super) fn execution(
     let ended = e.ended.map(|ended| ended.occurred);
     // An execution's own group is listed before any that it inherited in a merge. Reverse the list,
     // so that its own group wins in the map.
-    let groups = e.experiments.iter().rev();
-    let groups = groups.map(|a| (a.split.clone(), Value::String(a.group.clone())));
+    let groups =
+        e.experiments.iter().rev().map(|a| (a.split.clone(), Value::String(a.group.clone())));
     let timing =
         Feature::GoalTiming.is_available_at(level).then(|| e.goal_in_time.map_or(NULL, Kind::Bool));
     let cells = execution_key(workspace, e).into_iter().chain([

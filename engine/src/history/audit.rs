@@ -169,8 +169,7 @@ impl Store {
     /// Reads the next chunk of audit rows for a transfer. Returns an empty list at the end.
     pub(super) fn next_audit(&self, rows: &mut Rows) -> Result<Vec<AuditRecord>, Damaged> {
         let values: Vec<_> = self.faults.reading(READING, || rows.take(PIECE_ROWS).collect())?;
-        let each = values.iter().map(|(_, value)| self.decode(value, 0));
-        each.collect()
+        values.iter().map(|(_, value)| self.decode(value, 0)).collect()
     }
 
     /// Streams the catalog's audit rows up to row number `up_to`, for a snapshot or backup.
@@ -190,8 +189,7 @@ impl Store {
     pub fn take_catalog_audit(&self, piece: &[u8]) -> Result<(), String> {
         let piece = AuditRecords::decode(piece)
             .map_err(|error| format!("audit rows cannot be decoded: {error}"))?;
-        let stored = self.put_audit(None, &piece.records);
-        stored.map_err(|error| error.to_string())
+        self.put_audit(None, &piece.records).map_err(|error| error.to_string())
     }
 }
 
@@ -204,8 +202,8 @@ pub struct CatalogAudit {
 
 impl HistoryPieces for CatalogAudit {
     fn next_piece(&mut self) -> Result<Option<Vec<u8>>, String> {
-        let next = self.store.next_audit(&mut self.rows);
-        let mut records = next.map_err(|error| error.to_string())?;
+        let mut records =
+            self.store.next_audit(&mut self.rows).map_err(|error| error.to_string())?;
         records.retain(|record| record.row.iter().all(|row| row.number <= self.up_to));
         Ok((!records.is_empty()).then(|| AuditRecords { records }.encode_to_vec()))
     }

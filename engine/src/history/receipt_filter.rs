@@ -152,8 +152,9 @@ impl Store {
                     return Ok(None);
                 }
                 // A filter that filled up during its initial scan was too small for this shard, so size the next by its count.
-                let too_small = full.filter(|filter| filter.unscanned.is_some());
-                let at_least = too_small.map_or(0, |filter| filter.bloom.added.load(Relaxed));
+                let at_least = full
+                    .filter(|filter| filter.unscanned.is_some())
+                    .map_or(0, |filter| filter.bloom.added.load(Relaxed));
                 Filter::new(at_least.max(all / self.shards()?.len().max(1)))
             }
         };

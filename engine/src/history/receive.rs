@@ -244,11 +244,14 @@ impl Store {
             self.put_customer(&mut batch, shard, has, customer);
         }
         for some in &unmatched {
-            let signals = some.signals.iter().filter_map(|signal| {
-                let place = place_of(signal).ok()?;
-                (place.0 > has).then_some((place, signal))
-            });
-            let signals: Vec<(RecordPosition, &Bytes)> = signals.collect();
+            let signals: Vec<(RecordPosition, &Bytes)> = some
+                .signals
+                .iter()
+                .filter_map(|signal| {
+                    let place = place_of(signal).ok()?;
+                    (place.0 > has).then_some((place, signal))
+                })
+                .collect();
             if let Some((first, _)) = signals.first() {
                 let key = unmatched_key(shard, *first);
                 let value = join_unmatched(some.at, signals.iter().map(|(_, s)| &s[..]).collect());

@@ -39,8 +39,7 @@ const POLL: Duration = Duration::from_millis(20);
 
 fn files(dir: &Path, keep: impl Fn(&Path) -> bool) -> Result<BTreeSet<PathBuf>, String> {
     let listed = std::fs::read_dir(dir).and_then(|entries| {
-        let paths = entries.map(|entry| Ok(entry?.path()));
-        paths.collect::<std::io::Result<Vec<PathBuf>>>()
+        entries.map(|entry| Ok(entry?.path())).collect::<std::io::Result<Vec<PathBuf>>>()
     });
     let paths = listed.map_err(|e| format!("cannot list {}: {e}", dir.display()))?;
     Ok(paths.into_iter().filter(|path| keep(path)).collect())
@@ -116,8 +115,9 @@ impl Store {
 }
 
 fn sync(dir: &Path) -> Result<(), String> {
-    let synced = std::fs::File::open(dir).and_then(|dir| dir.sync_all());
-    synced.map_err(|e| format!("cannot sync {}: {e}", dir.display()))
+    std::fs::File::open(dir)
+        .and_then(|dir| dir.sync_all())
+        .map_err(|e| format!("cannot sync {}: {e}", dir.display()))
 }
 
 impl<'a> Scrub<'a> {
@@ -221,8 +221,7 @@ impl<'a> Scrub<'a> {
     }
 
     fn write<T>(&self, call: impl FnOnce() -> fjall::Result<T>) -> Result<T, String> {
-        let written = self.store.faults.writing(DOING, call);
-        written.map_err(|e| e.to_string())
+        self.store.faults.writing(DOING, call).map_err(|e| e.to_string())
     }
 
     fn flush(&self, space: &Keyspace) -> Result<(), String> {

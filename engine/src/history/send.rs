@@ -273,10 +273,13 @@ impl OutgoingHistory {
                 bytes = 0;
             }
         }
-        let evicted = self.store.faults.reading("reading customers", || {
-            self.snapshot.get(&self.store.evicted, evicted_key(self.shard, hash))
-        })?;
-        let evicted = evicted.map_or_else(Bytes::new, |packed| Bytes::copy_from_slice(&packed));
+        let evicted = self
+            .store
+            .faults
+            .reading("reading customers", || {
+                self.snapshot.get(&self.store.evicted, evicted_key(self.shard, hash))
+            })?
+            .map_or_else(Bytes::new, |packed| Bytes::copy_from_slice(&packed));
         self.push_ended(hash, ended, Some(evicted));
         Ok(())
     }

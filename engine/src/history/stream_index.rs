@@ -146,8 +146,7 @@ mod tests {
         }
         batch.commit().expect("written");
         let listed = |workspace: &str, from| {
-            let found = store.streamed(3, workspace_hash(workspace.as_bytes()), from, 10);
-            found.expect("readable")
+            store.streamed(3, workspace_hash(workspace.as_bytes()), from, 10).expect("readable")
         };
         let last = ((4, 96), Time(4));
         assert_eq!(listed("shop", (0, 0)), [((1, 99), Time(1)), last]);

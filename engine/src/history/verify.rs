@@ -74,8 +74,8 @@ impl Store {
         let damaged = |why: String| self.faults.damaged("verifying its files", why);
         for file in self.table_files() {
             if let Err(error) = file.verify() {
-                let recorded = self.verification_failed(&file, error);
-                recorded.map_err(|error| damaged(error.to_string()))?;
+                self.verification_failed(&file, error)
+                    .map_err(|error| damaged(error.to_string()))?;
             }
         }
         self.damage().map_or(Ok(()), |why| Err(damaged(why.to_owned())))

@@ -70,8 +70,7 @@ impl Waiting {
             self.now.receipts.entry(hash).or_insert((record.index, record.sub));
         }
         // Most customers have one record between two checkpoints, and a first push would make room for four.
-        let records = self.now.records.entry(customer);
-        records.or_insert_with(|| Vec::with_capacity(1)).push(record);
+        self.now.records.entry(customer).or_insert_with(|| Vec::with_capacity(1)).push(record);
     }
 
     /// Notes a decision that event streams read.
@@ -173,15 +172,13 @@ impl Waiting {
                 batch.records.insert(*customer, all);
             }
             for (key, bytes) in &old.ended {
-                let newer = batch.ended.entry(*key);
-                newer.or_insert_with(|| bytes.clone());
+                batch.ended.entry(*key).or_insert_with(|| bytes.clone());
             }
             for (hash, place) in &old.receipts {
                 batch.receipts.insert(*hash, *place);
             }
             for (customer, packed) in &old.evicted {
-                let newer = batch.evicted.entry(*customer);
-                newer.or_insert_with(|| packed.clone());
+                batch.evicted.entry(*customer).or_insert_with(|| packed.clone());
             }
             for (customer, index) in &old.erased {
                 batch.erased.entry(*customer).or_insert(*index);
@@ -209,8 +206,11 @@ impl Waiting {
 
     /// The position of a signal's record, if it is buffered.
     pub fn receipt(&self, hash: u128) -> Option<RecordPosition> {
-        let taken = self.taken.as_ref().and_then(|t| t.receipts.get(&hash));
-        taken.or_else(|| self.now.receipts.get(&hash)).copied()
+        self.taken
+            .as_ref()
+            .and_then(|t| t.receipts.get(&hash))
+            .or_else(|| self.now.receipts.get(&hash))
+            .copied()
     }
 
     /// A customer's buffered records, in log order.
@@ -238,8 +238,7 @@ impl Waiting {
     /// the last one's position.
     pub fn unmatched_before(&self, before: (u64, u32), at_most: usize) -> Vec<Note> {
         let taken = self.taken.as_deref();
-        let batches = std::iter::once(&self.now).chain(taken);
-        let all = batches.flat_map(|batch| {
+        let all = std::iter::once(&self.now).chain(taken).flat_map(|batch| {
             let older = batch.unmatched.partition_point(|n| (n.index, n.sub) < before);
             batch.unmatched[..older].iter().rev()
         });
@@ -263,7 +262,6 @@ impl Waiting {
 
     /// Applies `f` to the batch that is being checkpointed, if any, and then to the current one.
     fn both<T>(&self, f: impl Fn(&Batch) -> Option<T>) -> impl Iterator<Item = T> {
-        let taken = self.taken.as_ref().and_then(|taken| f(taken));
-        taken.into_iter().chain(f(&self.now))
+        self.taken.as_ref().and_then(|taken| f(taken)).into_iter().chain(f(&self.now))
     }
 }

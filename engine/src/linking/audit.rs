@@ -15,8 +15,7 @@ use std::collections::{BTreeMap, BTreeSet};
 pub fn linked_records(replica: &impl Replica) -> Result<Vec<CustomerState>, ReadError> {
     let hashes: Vec<u64> = {
         let state = replica.state().lock();
-        let all = state.buckets.iter().filter(|_| state.merge_steps > 0);
-        all.map(|(hash, _)| *hash).collect()
+        state.buckets.iter().filter(|_| state.merge_steps > 0).map(|(hash, _)| *hash).collect()
     };
     let mut linked = Vec::new();
     for hash in hashes {

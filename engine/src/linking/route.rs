@@ -208,8 +208,7 @@ impl<'a> Router<'a> {
         let claim = Claim::next(settings, route, ours)?;
         let signal = signal_of(input)?;
         let customer = CustomerKey::new(self.workspace, ours.customer.key.clone());
-        let is_made = claim.make(self.records, &customer, signal, self.until);
-        is_made.await.then_some(claim)
+        claim.make(self.records, &customer, signal, self.until).await.then_some(claim)
     }
 
     /// Completes the merge of a claim, or leaves that to the record's owner if time runs out.
@@ -347,8 +346,9 @@ impl<'a> Router<'a> {
     }
 
     async fn pause(&mut self) -> Result<(), Failure> {
-        let timely = tokio::time::timeout_at(self.until, self.pauses.wait()).await;
-        timely.map_err(|_| Failure::TimedOut)?;
+        tokio::time::timeout_at(self.until, self.pauses.wait())
+            .await
+            .map_err(|_| Failure::TimedOut)?;
         self.check_deadline()
     }
 

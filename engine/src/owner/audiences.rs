@@ -73,8 +73,9 @@ async fn wake_due(shard: &Shard) {
             (due.take(now, turns::REFRESHES, now.plus(RETRY)), due.first())
         };
         if hashes.is_empty() {
-            let until_first = first.map(|first| first.since(now).0.unsigned_abs());
-            let sleep = until_first.map_or(SLEEP_MAX, Duration::from_micros);
+            let sleep = first
+                .map(|first| first.since(now).0.unsigned_abs())
+                .map_or(SLEEP_MAX, Duration::from_micros);
             let _ = tokio::time::timeout(sleep.min(SLEEP_MAX), earlier.notified()).await;
             continue;
         }

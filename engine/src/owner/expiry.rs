@@ -65,8 +65,10 @@ pub(super) async fn run(shard: &Shard) {
 
 fn periods(context: &ShardContext) -> Vec<(String, u32)> {
     let view = context.view();
-    let workspaces = view.workspaces.iter();
-    workspaces.filter_map(|(name, space)| Some((name.clone(), space.history_days?))).collect()
+    view.workspaces
+        .iter()
+        .filter_map(|(name, space)| Some((name.clone(), space.history_days?)))
+        .collect()
 }
 
 /// Scans every record once, and returns whether all due expiries succeeded.

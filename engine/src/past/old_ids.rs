@@ -39,8 +39,11 @@ impl List {
 
     fn indexes(&self, id: u128) -> Vec<u64> {
         let from = self.ids.partition_point(|known| known.0 < id as u64);
-        let matches = self.ids[from..].iter().take_while(|known| known.0 == id as u64);
-        matches.map(|known| known.1).collect()
+        self.ids[from..]
+            .iter()
+            .take_while(|known| known.0 == id as u64)
+            .map(|known| known.1)
+            .collect()
     }
 }
 

@@ -44,8 +44,7 @@ pub(crate) fn read(
 
 /// Whether the request needs a signal's data as well as its time; `None` if it does not need the signal at all.
 fn wants_data(request: &PastRequest, kind: &str, occurred: i64) -> Option<bool> {
-    let named = request.types.get(kind).map(|from| occurred >= *from);
-    named.or(request.all_types.then_some(false))
+    request.types.get(kind).map(|from| occurred >= *from).or(request.all_types.then_some(false))
 }
 
 /// The requested types that are notices of joining or leaving an audience. Traces do not contain these.
@@ -146,8 +145,7 @@ fn from_history(
         if decision.workspace != record.workspace || decision.customer != record.customer.key {
             return Ok(true);
         }
-        let events = follower.as_mut().map(|follower| follower.add(&decision));
-        let events = events.transpose()?;
+        let events = follower.as_mut().map(|follower| follower.add(&decision)).transpose()?;
         if index < from {
             return Ok(true);
         }

@@ -92,8 +92,8 @@ impl KeySource {
             KeySource::File(path) => super::read_file(path).map_err(|error| error.to_string()),
             KeySource::Env(name) => std::env::var(name).map_err(|_| "it is not set".to_owned()),
         };
-        let keys = text.and_then(|text| Keyring::parse(&text));
-        keys.map_err(|why| format!("cannot read {self}: {why}"))
+        text.and_then(|text| Keyring::parse(&text))
+            .map_err(|why| format!("cannot read {self}: {why}"))
     }
 }
 
@@ -124,9 +124,7 @@ pub struct Keyring {
 
 impl Keyring {
     fn parse(text: &str) -> Result<Keyring, String> {
-        let lines = text.lines().filter(|line| !line.trim().starts_with('#'));
-        let words = lines.flat_map(str::split_whitespace);
-        let mut keys = words.enumerate().map(|(index, word)| {
+        let mut keys = text.lines().filter(|line| !line.trim().starts_with('#')).flat_map(str::split_whitespace).enumerate().map(|(index, word)| {
             Key::parse(word).ok_or_else(|| {
                 format!(
                     "key {} is not {KEY_BYTES} bytes in base64 or hexadecimal; generate one with `openssl rand -base64 32`",
@@ -172,8 +170,9 @@ impl Keyring {
         let mut body = plain.to_vec();
         let unique = Nonce::assume_unique_for_key(nonce);
         let cipher = &self.current.cipher;
-        let sealed = cipher.seal_in_place_append_tag(unique, binding(scope, name), &mut body);
-        sealed.map_err(|_| "the value is too long to encrypt")?;
+        cipher
+            .seal_in_place_append_tag(unique, binding(scope, name), &mut body)
+            .map_err(|_| "the value is too long to encrypt")?;
         Ok([self.current.id.as_slice(), &nonce, &body].concat())
     }
 
@@ -204,8 +203,7 @@ fn binding(scope: &str, name: &str) -> Aad<String> {
 
 fn random<const N: usize>() -> Result<[u8; N], String> {
     let mut bytes = [0; N];
-    let filled = SystemRandom::new().fill(&mut bytes);
-    filled.map_err(|_| "the system provides no random numbers")?;
+    SystemRandom::new().fill(&mut bytes).map_err(|_| "the system provides no random numbers")?;
     Ok(bytes)
 }
 

@@ -15,9 +15,10 @@ pub const REUSED_ID: &str =
 
 /// The receipt of an applied decision.
 pub fn of(decision: &Decision, shard: u16, index: u64) -> v1::Receipt {
-    let parts = decision.parts.iter();
-    let parts =
-        parts.map(|p| v1::ReceiptPart { journey: p.journey.clone(), ..unnamed_part(decision, p) });
+    let parts = decision
+        .parts
+        .iter()
+        .map(|p| v1::ReceiptPart { journey: p.journey.clone(), ..unnamed_part(decision, p) });
     with_parts(decision, shard, index, parts.collect())
 }
 

@@ -64,12 +64,13 @@ impl<'a> Columns<'a> {
         let unreadable = |why| Unreadable { what: "the data of a signal", why };
         self.texts.iter_mut().for_each(String::clear);
         let data = field(signal, 6)?.bytes;
-        let read = self.sources.read_fields(data, &mut self.texts);
-        read.map_err(unreadable)?;
+        self.sources.read_fields(data, &mut self.texts).map_err(unreadable)?;
         let kind = if self.condition_types.is_empty() { "" } else { field(signal, 3)?.text()? };
-        let all = self.condition_types.iter();
-        let mut conditions =
-            all.filter(|(_, types)| types.iter().any(|pattern| fits(pattern, kind))).peekable();
+        let mut conditions = self
+            .condition_types
+            .iter()
+            .filter(|(_, types)| types.iter().any(|pattern| fits(pattern, kind)))
+            .peekable();
         if self.sources.has_expressions() || conditions.peek().is_some() {
             let whole = v1::Signal::decode(signal).map_err(|e| unreadable(e.to_string()))?;
             let whole = signal_from_stored(whole)?;

@@ -72,8 +72,9 @@ impl Decided<'_> {
     /// Whether `part` is the decision's first part for `journey`. The instance that a signal is
     /// addressed to comes before those that only see its change to the customer.
     fn is_first(&self, part: &[u8], journey: &str) -> bool {
-        let mut parts = fields(self.bytes).flatten().filter(|one| one.number == 9);
-        let first = parts
+        let first = fields(self.bytes)
+            .flatten()
+            .filter(|one| one.number == 9)
             .find(|one| field(one.bytes, 1).is_ok_and(|name| name.bytes == journey.as_bytes()));
         first.is_some_and(|first| std::ptr::eq(first.bytes, part))
     }

@@ -100,8 +100,13 @@ impl Node {
     }
 
     async fn checkpoint_and_purge(&self) -> Position {
-        let made = self.group.checkpoint_now().await.expect("it is answered");
-        let at = made.expect("a checkpoint").expect("a position");
+        let at = self
+            .group
+            .checkpoint_now()
+            .await
+            .expect("it is answered")
+            .expect("a checkpoint")
+            .expect("a position");
         until("the log is purged", || self.group.figures().first_index > Some(at.index)).await;
         at
     }

@@ -70,8 +70,7 @@ impl TestReplica {
     pub fn new() -> TestReplica {
         let place = TestReplica::blank();
         place.machine.restore_begin();
-        let restored = place.machine.restore_end(None);
-        restored.expect("nothing to restore");
+        place.machine.restore_end(None).expect("nothing to restore");
         place
     }
 
@@ -113,8 +112,8 @@ impl TestReplica {
 
     /// The pieces of history after a position.
     pub fn pieces(&self, after: Option<Position>, upto: Position) -> Vec<Vec<u8>> {
-        let given = self.machine.history_after(after, upto).expect("it has it");
-        let mut given = given.expect("it keeps history");
+        let mut given =
+            self.machine.history_after(after, upto).expect("it has it").expect("it keeps history");
         let mut pieces = Vec::new();
         while let Some(piece) = given.next_piece().expect("it can be read") {
             pieces.push(piece);
@@ -161,8 +160,9 @@ impl TestReplica {
             for record in &records {
                 let decision = Decision::decode(&record.bytes).expect("a decision");
                 if let Some(id) = decision.id_hash {
-                    let found = read::first_answer(self, hash, id).expect("it can be read");
-                    let found = found.map(|f| (f.index, f.decision.encode()));
+                    let found = read::first_answer(self, hash, id)
+                        .expect("it can be read")
+                        .map(|f| (f.index, f.decision.encode()));
                     assert_eq!(found, Some((record.index, record.bytes.clone())));
                     receipts.push(record.index);
                 }
@@ -171,8 +171,10 @@ impl TestReplica {
             customers.push(read::bucket(self, hash).expect("it can be read").0);
         }
         let all = (u64::MAX, u64::MAX, u32::MAX);
-        let ended = read::ended(self, (0, 0, 0), all, usize::MAX).expect("they can be read");
-        let ended = ended.into_iter().map(|e| (e.key, (*e.execution).clone()));
+        let ended = read::ended(self, (0, 0, 0), all, usize::MAX)
+            .expect("they can be read")
+            .into_iter()
+            .map(|e| (e.key, (*e.execution).clone()));
         let mut unmatched: Vec<stored::UnmatchedSignal> = Vec::new();
         let waiting = self.machine.state.lock().waiting.unmatched_before((u64::MAX, 0), usize::MAX);
         for note in &waiting {

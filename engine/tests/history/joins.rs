@@ -264,8 +264,8 @@ fn state_can_be_rebuilt_from_received_history() {
     joins.install(&snapshot).expect("it is installed");
     let joins = joins.reopen();
     joins.machine.restore_begin();
-    let rebuilt = joins.machine.rebuild().expect("it is rebuilt");
-    let manifest = rebuilt.expect("there is history").manifest;
+    let manifest =
+        joins.machine.rebuild().expect("it is rebuilt").expect("there is history").manifest;
     let cover = sojourn_cluster::format::decode_cover(&manifest).expect("a cover");
     assert_eq!(cover, self::cover(snapshot.0));
     joins.is_like(&source.first, CUSTOMERS);
@@ -347,8 +347,9 @@ fn a_forgotten_shard_can_be_joined_again() {
         let all = (u64::MAX, u64::MAX, u32::MAX);
         let ended = gone.store().ended(SHARD, (0, 0, 0), all, 9, u64::MAX);
         assert!(ended.is_ok_and(|e| e.is_empty()));
-        let unmatched = gone.store().unmatched(SHARD, (u64::MAX, 0), |signal| panic!("{signal:?}"));
-        unmatched.expect("they can be read");
+        gone.store()
+            .unmatched(SHARD, (u64::MAX, 0), |signal| panic!("{signal:?}"))
+            .expect("they can be read");
         for (index, id) in source.first.ids() {
             assert_eq!(gone.store().receipt(SHARD, id), Ok(None), "entry {index}");
         }
@@ -390,8 +391,8 @@ fn a_log_that_ends_before_history_is_detected() {
     place.machine.restore_end(None).expect("nothing to restore");
     TestShard::replay(&log, &place, cut);
     for applied in [cut, longer] {
-        let why = place.machine.beyond_log(applied).expect("it can be read");
-        let why = why.expect("history has more");
+        let why =
+            place.machine.beyond_log(applied).expect("it can be read").expect("history has more");
         let expected = format!("it goes up to entry {last} of shard 3, but the log ends at {cut}");
         assert_eq!(why, expected);
     }

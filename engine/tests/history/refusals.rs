@@ -158,8 +158,7 @@ fn invalid_history_is_refused_without_effect() {
         let why = place.machine.history_taken(snapshot.0).expect_err("nothing counts");
         assert!(why.contains("a piece was refused"), "{why}");
         assert_eq!(place.machine.history_upto(), None);
-        let read = place.store().each_record(SHARD, |_, r| panic!("{r:?}"));
-        read.expect("there are none");
+        place.store().each_record(SHARD, |_, r| panic!("{r:?}")).expect("there are none");
     }
     // A valid transfer still succeeds afterwards.
     place.take(&source.first, snapshot.0);

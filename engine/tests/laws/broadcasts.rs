@@ -30,9 +30,10 @@ pub fn send(engine: &mut Engine, name: &str) {
         state: BroadcastState::Sending.into(),
         ..Default::default()
     };
-    let started =
-        broadcasts::BroadcastStep::Start.apply(&broadcast, &engine.shard.view().batches, now);
-    let mut change = started.unwrap().unwrap();
+    let mut change = broadcasts::BroadcastStep::Start
+        .apply(&broadcast, &engine.shard.view().batches, now)
+        .unwrap()
+        .unwrap();
     engine.change_catalog(|catalog| catalog.change_broadcast(change.clone()));
 
     let batch = change.batch.as_mut().unwrap();
@@ -52,8 +53,8 @@ pub fn send(engine: &mut Engine, name: &str) {
     engine.run(tokio::time::advance(Duration::from_secs(1)));
 
     for record in engine.records() {
-        let mut executions = record.executions.iter();
-        let Some(execution) = executions.find(|e| e.journey == journey_name(name)) else {
+        let Some(execution) = record.executions.iter().find(|e| e.journey == journey_name(name))
+        else {
             continue;
         };
         let sent = Input::ActionResult {

@@ -179,9 +179,8 @@ impl Engine {
             }
             Step::Merge { from, into } => {
                 self.customer(from).and(self.customer(into))?;
-                let merged =
-                    self.run(async { self.router().merge(&identity, (from, into), by, &id).await });
-                merged.expect("the merge completes");
+                self.run(async { self.router().merge(&identity, (from, into), by, &id).await })
+                    .expect("the merge completes");
             }
             // Ignore the result, because a script may try to unlink a customer's key, which is
             // refused.
@@ -241,14 +240,14 @@ impl Engine {
     /// Every committed record, including those that have been merged into another.
     pub fn records(&self) -> Vec<CustomerState> {
         let bucket = |hash| read::bucket(&*self.shard, hash).expect("a readable record");
-        let buckets = self.hashes().into_iter().map(bucket);
-        buckets.flat_map(|(bucket, _)| bucket.to_vec()).collect()
+        self.hashes().into_iter().map(bucket).flat_map(|(bucket, _)| bucket.to_vec()).collect()
     }
 
     /// The customer that an identifier leads to.
     pub fn customer(&self, who: &Identifier) -> Option<CustomerState> {
-        let mut records = self.records().into_iter();
-        records.find(|record| record.pointer().is_none() && record.customer.owns(who))
+        self.records()
+            .into_iter()
+            .find(|record| record.pointer().is_none() && record.customer.owns(who))
     }
 
     /// All decisions in order, decoded from history.
@@ -263,8 +262,9 @@ impl Engine {
         let mut all = Timelines::new();
         for decision in self.decisions() {
             for part in decision.parts.iter().filter(|part| !part.events.is_empty()) {
-                let timeline = all.entry(decision.execution_id(part).to_string());
-                timeline.or_default().extend_from_slice(&part.events);
+                all.entry(decision.execution_id(part).to_string())
+                    .or_default()
+                    .extend_from_slice(&part.events);
             }
         }
         all
@@ -322,8 +322,12 @@ impl Engine {
             if record.linking.owes() || record.executions.iter().any(|e| owes_release(e)) {
                 return Some(self.now());
             }
-            let timers = record.executions.iter().filter_map(|e| next_due(e));
-            timers.chain(record.customer.audiences.due()).min()
+            record
+                .executions
+                .iter()
+                .filter_map(|e| next_due(e))
+                .chain(record.customer.audiences.due())
+                .min()
         };
         self.records().iter().filter_map(due).min()
     }

@@ -30,8 +30,8 @@ use script::Step;
 fn seeds() -> std::ops::Range<u64> {
     let range = std::env::var("SOJOURN_SEEDS").unwrap_or_else(|_| "1..31".to_owned());
     let ends = range.split_once("..");
-    let seeds = ends.and_then(|(from, to)| Some(from.parse::<u64>().ok()?..to.parse().ok()?));
-    seeds.expect("SOJOURN_SEEDS is a range such as 1..2001")
+    ends.and_then(|(from, to)| Some(from.parse::<u64>().ok()?..to.parse().ok()?))
+        .expect("SOJOURN_SEEDS is a range such as 1..2001")
 }
 
 /// Checks a property on one generated script per seed, and shrinks a script that fails.

@@ -27,8 +27,7 @@ fn audiences(engine: &Engine) -> Arc<Audiences> {
 }
 
 fn decoded(record: &CustomerState, detail: Detail<'_>) -> CustomerState {
-    let bucket = detail.unpack(&pack(&vec![record.clone()]));
-    bucket.expect("a readable record").remove(0)
+    detail.unpack(&pack(&vec![record.clone()])).expect("a readable record").remove(0)
 }
 
 #[test]

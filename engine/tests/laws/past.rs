@@ -113,8 +113,10 @@ fn profile(record: &CustomerState) -> String {
 
 /// The stages and due times of a customer's executions.
 fn periods(record: &CustomerState) -> String {
-    let all = record.executions.iter();
-    let all = all.map(|e| (&e.instance, &e.visit.stage, e.timers.first().map(|t| t.due)));
+    let all = record
+        .executions
+        .iter()
+        .map(|e| (&e.instance, &e.visit.stage, e.timers.first().map(|t| t.due)));
     format!("{}: {:?}", record.customer.key, Vec::from_iter(all))
 }
 

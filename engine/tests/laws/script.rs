@@ -69,8 +69,9 @@ impl Operation {
         executions: impl Iterator<Item = &'a Execution>,
         now: Time,
     ) -> Option<(&'a Execution, Command)> {
-        let active = executions.filter(|e| !e.is_ended());
-        let state = active.min_by_key(|e| (&e.journey, &e.instance, e.run))?;
+        let state = executions
+            .filter(|e| !e.is_ended())
+            .min_by_key(|e| (&e.journey, &e.instance, e.run))?;
         let what = match self {
             Operation::Plain(what) => what.clone(),
             Operation::Task(nth, result) => {

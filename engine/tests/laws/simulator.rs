@@ -216,9 +216,10 @@ fn perform(
         Step::EndHistory { wake } => _ = simulation.end_history(*wake),
         Step::Command(who, operation) => {
             let key = simulation.key_for(std::slice::from_ref(who))?.expect("a key");
-            let found = operation.command(simulation.executions_of(&key), engine.now());
-            let found = found.map(|(state, command)| (Key::of(state), command));
-            let simulated = found.map(|(key, command)| simulation.command(&key, &command));
+            let simulated = operation
+                .command(simulation.executions_of(&key), engine.now())
+                .map(|(state, command)| (Key::of(state), command))
+                .map(|(key, command)| simulation.command(&key, &command));
             let real = match reply {
                 None => None,
                 Some(Reply::Receipt(_)) => Some(Ok(())),

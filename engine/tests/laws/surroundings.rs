@@ -37,8 +37,11 @@ impl Loopback {
     /// A record's decisions, decoded from history.
     pub fn decisions(&self, hash: u64) -> Vec<Decision> {
         let records = read::records(&*self.shard(), hash, 0).expect("readable history");
-        let decoded = records.iter().map(|record| Decision::decode(&record.bytes));
-        decoded.collect::<Result<_, _>>().expect("valid decisions")
+        records
+            .iter()
+            .map(|record| Decision::decode(&record.bytes))
+            .collect::<Result<_, _>>()
+            .expect("valid decisions")
     }
 }
 

@@ -100,8 +100,7 @@ fn an_evicted_customer_is_reloaded_only_with_the_same_state() {
     assert_eq!(both.take(&owner.leave()), Verdict::Applied { index: 5, sub: 0 });
     assert_eq!(both.owner.evicted, 1);
     assert!(matches!(both.owner.buckets.get(&owner.hash()), Some(Slot::Evicted(..))));
-    let left = both.owner.waiting.evicted_of(owner.hash());
-    let left = left.expect("history has them");
+    let left = both.owner.waiting.evicted_of(owner.hash()).expect("history has them");
 
     let last = owner.last;
     let back = owner.decide(WAY[3]);
@@ -115,8 +114,11 @@ fn an_evicted_customer_is_reloaded_only_with_the_same_state() {
     assert_eq!(both.take(&right), Verdict::Applied { index: 8, sub: 0 });
     assert_eq!((both.owner.evicted, both.owner.customers, both.owner.ignored), (0, 1, 2));
     assert!(both.owner.waiting.evicted_of(owner.hash()).is_none());
-    let customer = both.owner.customer(owner.hash(), "default", &owner.customer.key);
-    let customer = customer.expect("it can be read").expect("they are back");
+    let customer = both
+        .owner
+        .customer(owner.hash(), "default", &owner.customer.key)
+        .expect("it can be read")
+        .expect("they are back");
     assert_eq!((customer.last, customer.recent.len()), (Some(right.id), 4));
     assert_eq!(customer.customer.runs.len(), 1);
     // Applying the same decision again has no effect.

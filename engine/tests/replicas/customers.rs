@@ -42,8 +42,7 @@ fn part_of(events: &[Event], (journey, instance, run): Which) -> DecisionPart {
 /// The number of events in each of the [`FOUR`] executions.
 fn seen(known: &CustomerState) -> [u64; 4] {
     FOUR.map(|(journey, instance, run)| {
-        let execution = known.execution(journey, instance, run);
-        execution.expect("it is in memory").next
+        known.execution(journey, instance, run).expect("it is in memory").next
     })
 }
 

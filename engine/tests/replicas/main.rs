@@ -48,8 +48,7 @@ struct Owner {
 impl Owner {
     fn new(number: usize) -> Owner {
         static JOURNEY: LazyLock<Compiled> = LazyLock::new(|| {
-            let checked = Journey::compile(LOAN, &Known::default());
-            checked.expect("the example compiles").compiled
+            Journey::compile(LOAN, &Known::default()).expect("the example compiles").compiled
         });
         let key = Identifier::new("application_id", &number.to_string()).expect("an identifier");
         Owner {

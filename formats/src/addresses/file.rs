@@ -255,8 +255,11 @@ impl SuppressionFile {
         for (address, channel) in addresses {
             for reason in self.reasons(&verdict, channel, has_email) {
                 is_listed = true;
-                let topic = self.topic.filter(|_| reason == SuppressionReason::Unsubscribed);
-                let mut topic = topic.map_or("", cell).to_lowercase();
+                let mut topic = self
+                    .topic
+                    .filter(|_| reason == SuppressionReason::Unsubscribed)
+                    .map_or("", cell)
+                    .to_lowercase();
                 let is_exported = self.is_export && at > 0 && check_name(&topic).is_ok();
                 if !(topic.is_empty() || is_exported || self.topics.contains(&topic)) {
                     topic.clear();
@@ -323,15 +326,16 @@ impl SuppressionFile {
         }
         let is_explained =
             verdict.refusals(channel).any(|r| r.has_reason() && self.consent.is_reason(r.column));
-        let refusals =
-            verdict.refusals(channel).filter(|r| !(is_beside_email && r.is_email_bounce()));
-        let reasons = refusals.filter_map(|refusal| {
-            if refusal.has_reason() {
-                Some(refusal.reason())
-            } else {
-                (!is_explained).then_some(self.default)
-            }
-        });
+        let reasons = verdict
+            .refusals(channel)
+            .filter(|r| !(is_beside_email && r.is_email_bounce()))
+            .filter_map(|refusal| {
+                if refusal.has_reason() {
+                    Some(refusal.reason())
+                } else {
+                    (!is_explained).then_some(self.default)
+                }
+            });
         reasons.collect()
     }
 }

@@ -34,11 +34,11 @@ impl Layout {
         let data = first.iter().position(has_address);
         let before = &first[..data.unwrap_or(first.len())];
         // Several rows may contain an address heading, because a title can say "Emails" too. The widest is the header.
-        let candidates = before
+        let header = before
             .iter()
             .enumerate()
-            .filter(|(_, row)| row.cells.iter().any(|cell| is_heading(cell)));
-        let header = candidates.max_by_key(|(_, row)| row.filled());
+            .filter(|(_, row)| row.cells.iter().any(|cell| is_heading(cell)))
+            .max_by_key(|(_, row)| row.filled());
         if let Some((row, Row { cells: headings, .. })) = header {
             let table = Table { headings, rows: &first[row + 1..] };
             let addresses = match column {
@@ -79,8 +79,11 @@ struct Table<'a> {
 
 impl Table<'_> {
     fn values(&self, column: usize) -> impl Iterator<Item = &str> {
-        let cells = self.rows.iter().filter_map(move |row| row.cells.get(column));
-        cells.map(String::as_str).filter(|cell| !cell.is_empty())
+        self.rows
+            .iter()
+            .filter_map(move |row| row.cells.get(column))
+            .map(String::as_str)
+            .filter(|cell| !cell.is_empty())
     }
 
     fn headed(&self, test: &dyn Fn(&str) -> bool) -> Vec<usize> {
@@ -172,8 +175,11 @@ pub(super) fn score(rows: &[Row]) -> (usize, usize) {
 /// Fails if a multi-line cell has an address after its first line. Two stray quotes have then probably merged several rows
 /// into one cell, and the opt-outs in those rows would be lost.
 pub(super) fn check_quotes(row: &Row, separator: u8) -> Result<(), String> {
-    let later = row.cells.iter().flat_map(|cell| cell.lines().skip(1));
-    let mut parts = later.flat_map(|rest| rest.split(char::from(separator)));
+    let mut parts = row
+        .cells
+        .iter()
+        .flat_map(|cell| cell.lines().skip(1))
+        .flat_map(|rest| rest.split(char::from(separator)));
     if parts.any(|part| part.contains(['@', '+']) && is_address(part)) {
         Err(format!("line {} has a quote that is not closed", row.line))
     } else {
@@ -196,8 +202,7 @@ fn is_address(cell: &str) -> bool {
 }
 
 fn is_email(cell: &str) -> bool {
-    let bare = cell.strip_suffix('>').and_then(|rest| rest.rsplit('<').next());
-    let bare = bare.unwrap_or(cell);
+    let bare = cell.strip_suffix('>').and_then(|rest| rest.rsplit('<').next()).unwrap_or(cell);
     bare.matches('@').count() == 1 && !bare.contains([' ', ',', ';', '\t', '|'])
 }
 

@@ -70,8 +70,10 @@ impl<'a> Converter<'a> {
             "" => None,
             name => Some(reading::zone(name).map_err(|_| format!("unknown time zone {name:?}"))?),
         };
-        let used = columns.iter().enumerate();
-        let used = used.filter(|(_, column)| column.role() != ColumnRole::Unspecified);
+        let used = columns
+            .iter()
+            .enumerate()
+            .filter(|(_, column)| column.role() != ColumnRole::Unspecified);
         let mut fields = Vec::new();
         for (index, column) in used {
             let profile = &file.profiles[index];
@@ -226,8 +228,11 @@ impl<'a> Converter<'a> {
 
     /// The column that identifies a row. Like a signal import, a customer import falls back on the next identifier.
     fn key(&self, row: &Row) -> &Field<'a> {
-        let mut identifiers = self.fields.iter().filter(|field| field.is_identifier());
-        let filled = identifiers.find(|field| !field.is_empty(row.cell(field.index)));
+        let filled = self
+            .fields
+            .iter()
+            .filter(|field| field.is_identifier())
+            .find(|field| !field.is_empty(row.cell(field.index)));
         filled.filter(|_| self.file.is_import()).unwrap_or(&self.fields[0])
     }
 
@@ -251,17 +256,17 @@ impl<'a> Converter<'a> {
     fn names(&self, row: &Row) -> impl Iterator<Item = String> {
         let key = &self.fields[0];
         let key = key.identifier(row.cell(key.index)).map(|key| format!("key {}", key.value));
-        let in_use = self
+        let addresses = self
             .addresses
             .iter()
-            .filter(|(_, channel)| *channel == Channel::Email || self.file.options.channels.phone);
-        let addresses = in_use.filter_map(|(column, _)| {
-            let cell = row.cell(*column);
-            email_address(cell).map(str::to_lowercase).or_else(|| {
-                let (Phone::International(digits) | Phone::Bare(digits)) = Phone::read(cell)?;
-                Some(digits[digits.len().saturating_sub(PHONE_DIGITS)..].to_owned())
-            })
-        });
+            .filter(|(_, channel)| *channel == Channel::Email || self.file.options.channels.phone)
+            .filter_map(|(column, _)| {
+                let cell = row.cell(*column);
+                email_address(cell).map(str::to_lowercase).or_else(|| {
+                    let (Phone::International(digits) | Phone::Bare(digits)) = Phone::read(cell)?;
+                    Some(digits[digits.len().saturating_sub(PHONE_DIGITS)..].to_owned())
+                })
+            });
         key.into_iter().chain(addresses)
     }
 

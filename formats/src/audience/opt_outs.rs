@@ -15,15 +15,15 @@ pub(super) fn of(
     is_rejected: bool,
 ) -> Vec<ImportedOptOut> {
     let cells = |channel| {
-        let columns = addresses.iter().filter(move |(_, of)| *of == channel);
-        columns.map(|(column, _)| row.cell(*column))
+        addresses.iter().filter(move |(_, of)| *of == channel).map(|(column, _)| row.cell(*column))
     };
     let mut all = Vec::new();
     let mut add = |address: String, refusal: &Finding, channel| {
         // One column often has the status, and another its date.
-        let alike = verdict.refusals(channel).filter(|other| other.reason() == refusal.reason());
-        let cells = alike.map(|other| row.cell(other.column));
-        let dates = cells
+        let dates = verdict
+            .refusals(channel)
+            .filter(|other| other.reason() == refusal.reason())
+            .map(|other| row.cell(other.column))
             .filter(|cell| cell.contains(|c: char| c.is_ascii_digit()))
             .filter_map(latest_time);
         let opt_out = ImportedOptOut {

@@ -47,9 +47,12 @@ pub(super) fn columns(file: &AudienceFile, hints: &ColumnHints) -> Vec<AudienceC
         "email" => email,
         name => headings.iter().position(|h| *h == squash(name)),
     };
-    let key = hints.keys.iter().find_map(|name| column_for(name));
-    let key = key.or(email);
-    let key = key.or_else(|| ID_COLUMNS.into_iter().find_map(column_for));
+    let key = hints
+        .keys
+        .iter()
+        .find_map(|name| column_for(name))
+        .or(email)
+        .or_else(|| ID_COLUMNS.into_iter().find_map(column_for));
 
     let mut taken = HashSet::from(["email".to_owned()]);
     let mut columns = Vec::new();
@@ -188,8 +191,9 @@ pub(crate) fn snake_case(heading: &str) -> String {
         after_lowercase = c.is_lowercase();
     }
     // Accents are dropped only where that leaves a name that expressions can write without brackets.
-    let text = Some(fold(&spaced)).filter(|folded| folded.is_ascii());
-    let text = text.unwrap_or_else(|| spaced.to_lowercase());
+    let text = Some(fold(&spaced))
+        .filter(|folded| folded.is_ascii())
+        .unwrap_or_else(|| spaced.to_lowercase());
     let words = text.split(|c: char| !c.is_alphanumeric());
     Vec::from_iter(words.filter(|word| !word.is_empty())).join("_")
 }

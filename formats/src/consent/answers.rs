@@ -86,11 +86,16 @@ impl ConsentAnswers {
         names: impl Iterator<Item = &'a str>,
     ) -> Result<(), String> {
         let names = Vec::from_iter(names.map(fold));
-        let columns = self.columns.iter().filter(|(_, (kind, _))| *kind != Kind::Unrelated);
-        let columns = columns.map(|(column, _)| column).filter(|column| !names.contains(column));
-        let values = self.values.iter().map(|(subject, _)| subject);
-        let values = values
-            .filter(|subject| !names.iter().any(|name| subject.starts_with(&format!("{name}:"))));
+        let columns = self
+            .columns
+            .iter()
+            .filter(|(_, (kind, _))| *kind != Kind::Unrelated)
+            .map(|(column, _)| column)
+            .filter(|column| !names.contains(column));
+        let values =
+            self.values.iter().map(|(subject, _)| subject).filter(|subject| {
+                !names.iter().any(|name| subject.starts_with(&format!("{name}:")))
+            });
         match columns.chain(values).next() {
             Some(subject) => Err(format!("the consent answer for {subject:?} matches no column")),
             None => Ok(()),

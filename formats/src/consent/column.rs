@@ -287,8 +287,7 @@ impl Column {
 
     fn unknown(&self) -> impl Iterator<Item = &Sample> {
         let reading = self.reading.filter(|_| !self.is_validated);
-        let samples = self.samples.iter();
-        samples.filter(move |sample| {
+        self.samples.iter().filter(move |sample| {
             reading.is_some_and(|reading| self.statement(reading, sample.word).is_none())
         })
     }
@@ -310,9 +309,11 @@ impl Column {
 
     /// The name of an event that sounds like an opt-out, but is not read as one.
     pub fn unread_opt_out(&self) -> Option<&str> {
-        let mut samples =
-            self.samples.iter().filter(|_| self.kind == Kind::Event && !self.is_answered);
-        let found = samples.find(|sample| sample.word.reason() == Some(Unsubscribed));
+        let found = self
+            .samples
+            .iter()
+            .filter(|_| self.kind == Kind::Event && !self.is_answered)
+            .find(|sample| sample.word.reason() == Some(Unsubscribed));
         found.map(|sample| sample.text.as_str())
     }
 }

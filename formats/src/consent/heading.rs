@@ -148,8 +148,7 @@ const VOCABULARY: &[(Term, &str)] = &[
 static TERMS: LazyLock<HashMap<&str, Term>> = LazyLock::new(|| terms().collect());
 
 fn terms() -> impl Iterator<Item = (&'static str, Term)> {
-    let groups = VOCABULARY.iter();
-    groups.flat_map(|(term, words)| words.split_whitespace().map(|word| (word, *term)))
+    VOCABULARY.iter().flat_map(|(term, words)| words.split_whitespace().map(|word| (word, *term)))
 }
 
 /// The terms of a heading, without filler words.
@@ -162,8 +161,9 @@ impl Terms {
         let mut rest = &words[..];
         let mut found = Vec::new();
         while let Some(word) = rest.first() {
-            let mut lengths = (1..=rest.len().min(TERM_WORDS)).rev();
-            let phrase = lengths.find_map(|n| Some((n, *TERMS.get(rest[..n].concat().as_str())?)));
+            let phrase = (1..=rest.len().min(TERM_WORDS))
+                .rev()
+                .find_map(|n| Some((n, *TERMS.get(rest[..n].concat().as_str())?)));
             match phrase {
                 Some((_, term)) => found.push(term),
                 None => found.extend(compound(word).unwrap_or_else(|| stems(word))),
@@ -402,8 +402,7 @@ fn compound(word: &str) -> Option<Vec<Term>> {
 /// Reads a word such as `werbeeinwilligung` or `einwilligungsdatum` by the stems in it.
 fn stems(word: &str) -> Vec<Term> {
     static STEMS: LazyLock<Vec<(&str, Term)>> = LazyLock::new(|| {
-        let stems = terms().filter_map(|(word, term)| Some((word.strip_prefix('*')?, term)));
-        stems.collect()
+        terms().filter_map(|(word, term)| Some((word.strip_prefix('*')?, term))).collect()
     });
     let matching = STEMS.iter().filter(|(stem, _)| word.contains(stem));
     let mut found = Vec::from_iter(matching.map(|(_, term)| *term));
@@ -452,8 +451,9 @@ pub(super) fn classify(heading: &str, file: FileKind) -> (Kind, Channel) {
     };
     // HubSpot puts the name of a subscription, which can be any text, after "Opted out of email:".
     let start = heading.split_once(": ").map(|(start, _)| Terms::of(start));
-    let start = start.filter(|start| start.0 == [Term::OptOut, Term::Email]);
-    let terms = start.unwrap_or_else(|| Terms::of(heading));
+    let terms = start
+        .filter(|start| start.0 == [Term::OptOut, Term::Email])
+        .unwrap_or_else(|| Terms::of(heading));
     (special.unwrap_or_else(|| terms.kind(file)), terms.channel())
 }
 

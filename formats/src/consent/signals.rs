@@ -262,10 +262,11 @@ impl FileConsent {
             *file.refusals.entry(first.column).or_default() += 1;
             let subject = subject();
             // The row may be dated by the customer's signup, long before they opted out.
-            let dates = refusals().filter_map(|refusal| latest_time(cell(refusal.column)));
-            let dates =
-                dates.filter(|date| *date < Timestamp::now()).map(|date| date.as_microsecond());
-            let time = dates.fold(subject.time.unwrap_or(NOW), i64::max);
+            let time = refusals()
+                .filter_map(|refusal| latest_time(cell(refusal.column)))
+                .filter(|date| *date < Timestamp::now())
+                .map(|date| date.as_microsecond())
+                .fold(subject.time.unwrap_or(NOW), i64::max);
             for key in file.entries(&verdict, opts_out, line, &cell) {
                 let latest = state.suppressions.entry(key).or_insert(time);
                 *latest = time.max(*latest);
@@ -309,8 +310,13 @@ impl File {
         let mut cells = vec![None; self.reader.columns.len()];
         for (position, (name, text)) in named.enumerate() {
             let is_free = |index: &usize| cells[*index].is_none();
-            let in_place = self.reader.columns.get(position).filter(|column| column.name == name);
-            let known = in_place.map(|_| position).filter(is_free);
+            let known = self
+                .reader
+                .columns
+                .get(position)
+                .filter(|column| column.name == name)
+                .map(|_| position)
+                .filter(is_free);
             let index =
                 match known.or_else(|| self.indices.get(name)?.iter().copied().find(is_free)) {
                     Some(index) => index,

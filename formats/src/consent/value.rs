@@ -81,9 +81,10 @@ const MENTIONS: [&str; 7] =
     ["unsubscrib", "optout", "optedout", "donotcontact", "donotemail", "dontcontact", "dontemail"];
 
 static WORDS: LazyLock<HashMap<&str, Word>> = LazyLock::new(|| {
-    let groups = VOCABULARY.iter();
-    let words = groups.flat_map(|(word, texts)| texts.split_whitespace().map(|text| (text, *word)));
-    words.collect()
+    VOCABULARY
+        .iter()
+        .flat_map(|(word, texts)| texts.split_whitespace().map(|text| (text, *word)))
+        .collect()
 });
 
 impl Word {
@@ -111,8 +112,10 @@ impl Word {
         }
         let in_list = || {
             // In `{"unsubscribed": false}`, the word is only a key.
-            let items = text.split([',', ';', '|']).filter_map(|item| item.rsplit("\":").next());
-            items.filter_map(known).find(|word| word.reason().is_some())
+            text.split([',', ';', '|'])
+                .filter_map(|item| item.rsplit("\":").next())
+                .filter_map(known)
+                .find(|word| word.reason().is_some())
         };
         let is_list = text.contains([',', ';', '|', '[']);
         let squashed = squash(&fold(text));
@@ -143,8 +146,11 @@ pub(super) fn may_be_unsubscribed(text: &str) -> bool {
         letters.fold(0, |start, b| (start << 8) | u32::from(b.to_ascii_lowercase()))
     }
     static STARTS: LazyLock<Vec<u32>> = LazyLock::new(|| {
-        let words = WORDS.iter().filter(|(_, word)| **word == Word::Unsubscribed);
-        words.map(|(text, _)| start(text)).collect()
+        WORDS
+            .iter()
+            .filter(|(_, word)| **word == Word::Unsubscribed)
+            .map(|(text, _)| start(text))
+            .collect()
     });
     !text.is_ascii()
         || text.contains('"')

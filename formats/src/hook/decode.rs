@@ -32,8 +32,8 @@ fn base64(text: &[u8]) -> Result<Value, DecodeError> {
     while letters.last() == Some(&b'=') {
         letters.pop();
     }
-    let bytes = BASE64_STANDARD_NO_PAD.decode(letters);
-    let bytes =
-        bytes.map_err(|_| DecodeError::Invalid("the text is not valid base64".to_owned()))?;
+    let bytes = BASE64_STANDARD_NO_PAD
+        .decode(letters)
+        .map_err(|_| DecodeError::Invalid("the text is not valid base64".to_owned()))?;
     Ok(String::from_utf8(bytes).map_or_else(|e| Value::Bytes(e.into_bytes()), Value::String))
 }

@@ -152,8 +152,7 @@ impl Definition {
             _ => Data::Whole(root.choice("data", item)?),
         };
         let methods = root.optional("methods", |methods| {
-            let each = methods.list().into_iter();
-            each.map(|method| method.one_of(&METHODS)).collect()
+            methods.list().into_iter().map(|method| method.one_of(&METHODS)).collect()
         })?;
         let omit = root.optional("omit", |omit| omit.list().iter().map(Entry::text).collect())?;
         let trim_to =
@@ -163,8 +162,7 @@ impl Definition {
         let has_rule_list = (root.get("suppress"))
             .is_some_and(|entry| matches!(entry.node.kind, NodeKind::List(_)));
         let rules = root.optional("suppress", |rules| {
-            let each = rules.list().into_iter();
-            each.map(|rule| suppress(&rule, has_rule_list)).collect()
+            rules.list().into_iter().map(|rule| suppress(&rule, has_rule_list)).collect()
         })?;
         let common_signals =
             root.optional("common_signals", |entry| entry.one_of(&["true", "false"]))?;
@@ -343,8 +341,7 @@ impl<'a> Entry<'a> {
     }
 
     pub(super) fn required(&self, key: &str) -> Result<Entry<'a>, String> {
-        let found = self.get(key);
-        found.ok_or_else(|| self.error(&format!("`{key}` is missing")))
+        self.get(key).ok_or_else(|| self.error(&format!("`{key}` is missing")))
     }
 
     pub(super) fn optional<T>(

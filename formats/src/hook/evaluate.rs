@@ -135,8 +135,7 @@ impl Scope {
 }
 
 pub(super) fn sources(choice: &[Expression]) -> String {
-    let each = choice.iter().map(|one| format!("`{}`", one.source.trim()));
-    each.collect::<Vec<_>>().join(", ")
+    choice.iter().map(|one| format!("`{}`", one.source.trim())).collect::<Vec<_>>().join(", ")
 }
 
 pub(super) fn scalar(key: &str, value: &Value) -> Result<String, String> {
@@ -256,8 +255,7 @@ impl Definition {
             }
         }
         let has_customer = !identifiers.is_empty();
-        let about = self.records.about(reader, has_customer);
-        let about = about.map_err(Skip::Invalid)?;
+        let about = self.records.about(reader, has_customer).map_err(Skip::Invalid)?;
         if !has_customer && about.is_none() {
             let tried = self.customer.iter().map(|(_, choice)| sources(choice));
             return Err(Skip::NoCustomer(format!(
@@ -327,8 +325,9 @@ impl Definition {
         let Some(text) = reader.text("time", choice)? else {
             return Ok(None);
         };
-        let zone = reader.text("zone", &self.zone)?;
-        let zone = zone.map(|name| sojourn_journey::reading::zone_or_offset(&name));
+        let zone = reader
+            .text("zone", &self.zone)?
+            .map(|name| sojourn_journey::reading::zone_or_offset(&name));
         let zone = zone.transpose().map_err(|why| format!("zone: {why}"))?;
         read_time("time", &text, zone).map(Some).map_err(|error| {
             // The error suggests a command-line flag. Refer to the document's `zone` instead.
@@ -380,11 +379,13 @@ impl Definition {
     /// The opt-out in an event's type or attributes.
     fn own_opt_out(&self, reader: &Reader<'_>) -> Option<OptOut> {
         let kind = reader.text("type", &self.kind).ok().flatten();
-        let flags = self.attributes.iter();
-        let flags = flags.filter(|(name, _)| name.eq_ignore_ascii_case(UNSUBSCRIBED));
-        let attributes = flags.filter_map(|(name, choice)| {
-            Some((name.clone(), reader.first("attributes", choice).ok()??))
-        });
+        let attributes = self
+            .attributes
+            .iter()
+            .filter(|(name, _)| name.eq_ignore_ascii_case(UNSUBSCRIBED))
+            .filter_map(|(name, choice)| {
+                Some((name.clone(), reader.first("attributes", choice).ok()??))
+            });
         if !opts_out(&kind.unwrap_or_default(), attributes.collect()) {
             return None;
         }
@@ -425,8 +426,7 @@ impl Definition {
             }
             return Ok(None);
         }
-        let reason = Reason::ALL.into_iter().find(|known| known.name() == word);
-        let reason = reason.ok_or_else(|| {
+        let reason = Reason::ALL.into_iter().find(|known| known.name() == word).ok_or_else(|| {
             let known = Reason::ALL.map(Reason::name).join(", ");
             format!("suppress.reason: expected {known}, {SUBSCRIBED} (in a list of rules) or null, found {word:?}")
         })?;

@@ -41,8 +41,7 @@ fn text(bytes: &[u8], charset: Option<&str>) -> Result<String, Unreadable> {
 
 pub(super) fn urlencoded(body: &[u8], charset: Option<&str>) -> Result<Fields, Unreadable> {
     let decode = |part: &[u8]| {
-        let spaced = part.iter().map(|&b| if b == b'+' { b' ' } else { b });
-        let spaced: Vec<u8> = spaced.collect();
+        let spaced: Vec<u8> = part.iter().map(|&b| if b == b'+' { b' ' } else { b }).collect();
         let bytes: Vec<u8> = percent_encoding::percent_decode(&spaced).collect();
         text(&bytes, charset)
     };
@@ -67,8 +66,9 @@ pub(super) fn parameter(header: &str, name: &str) -> Option<String> {
         quoted ^= c == '"';
         c == ';' && !quoted
     });
-    let mut pairs = parts.filter_map(|part| part.split_once('='));
-    let (_, value) = pairs.find(|(key, _)| key.trim().eq_ignore_ascii_case(name))?;
+    let (_, value) = parts
+        .filter_map(|part| part.split_once('='))
+        .find(|(key, _)| key.trim().eq_ignore_ascii_case(name))?;
     Some(value.trim().trim_matches('"').to_owned())
 }
 
@@ -91,8 +91,10 @@ pub(super) fn multipart(body: &[u8], content_type: &str) -> Result<Fields, Unrea
         let (head, content) = split_once(part, b"\r\n\r\n").unwrap_or((part, &[]));
         let head = String::from_utf8_lossy(head);
         let header = |name: &str| {
-            let mut headers = head.lines().filter_map(|line| line.split_once(':'));
-            let found = headers.find(|(key, _)| key.eq_ignore_ascii_case(name));
+            let found = head
+                .lines()
+                .filter_map(|line| line.split_once(':'))
+                .find(|(key, _)| key.eq_ignore_ascii_case(name));
             found.map_or("", |(_, value)| value.trim())
         };
         let disposition = header("content-disposition");
@@ -109,8 +111,8 @@ pub(super) fn multipart(body: &[u8], content_type: &str) -> Result<Fields, Unrea
 
 /// The names and values of the text fields, sorted and joined, as Twilio and Zoho sign them.
 pub(super) fn joined(fields: &Fields) -> String {
-    let texts = fields.iter().filter_map(|(name, value)| Some([name.as_str(), value.as_str()?]));
-    let mut pairs: Vec<[&str; 2]> = texts.collect();
+    let mut pairs: Vec<[&str; 2]> =
+        fields.iter().filter_map(|(name, value)| Some([name.as_str(), value.as_str()?])).collect();
     pairs.sort_unstable();
     pairs.dedup();
     pairs.into_iter().flatten().collect()

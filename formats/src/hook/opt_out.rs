@@ -86,10 +86,10 @@ impl OptOut {
     /// Looks for `Message-ID`s anywhere in a text, because each provider has its own field for them.
     pub(super) fn find_message_ids(&mut self, text: &str) {
         self.has_message_id |= has_message_id(text);
-        let before = text
+        let ids = text
             .match_indices('@')
-            .filter_map(|(at, _)| text.get(at.checked_sub(MESSAGE_ID_DIGITS)?..at));
-        let ids = before.filter(|id| id.bytes().all(|byte| byte.is_ascii_hexdigit()));
+            .filter_map(|(at, _)| text.get(at.checked_sub(MESSAGE_ID_DIGITS)?..at))
+            .filter(|id| id.bytes().all(|byte| byte.is_ascii_hexdigit()));
         for id in ids {
             if self.message_ids.len() < MESSAGE_IDS
                 && self.message_ids.iter().all(|known| known != id)
@@ -109,8 +109,9 @@ impl OptOut {
 /// Whether JSON has a field or header such as `message-id` or `smtp-id`, even in a string of more JSON. The value must
 /// have an `@`, because providers use the same names for IDs of their own.
 fn has_message_id(json: &str) -> bool {
-    let texts = json.split('"').map(|text| text.trim_end_matches('\\'));
-    let texts = texts
+    let texts = json
+        .split('"')
+        .map(|text| text.trim_end_matches('\\'))
         .filter(|text| text.contains(char::is_alphanumeric) && !text.eq_ignore_ascii_case("value"));
     texts.clone().zip(texts.skip(1)).any(|(name, value)| {
         value.contains('@')

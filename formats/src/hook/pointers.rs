@@ -96,9 +96,11 @@ fn opt_out(hook: &v1::Hook, body: &RawValue) -> Option<OptOut> {
 
 /// Whether the hook reads its customer from a list's first element (`/0/…`) although the second element has one too.
 fn has_more_events(hook: &v1::Hook, list: &RawValue) -> bool {
-    let below_first = hook.customer.iter().filter_map(|i| i.value.strip_prefix("/0/"));
-    let mut below_second = below_first.map(|rest| format!("/1/{rest}"));
-    below_second.any(|at| json::pointer(list, &at).is_some())
+    hook.customer
+        .iter()
+        .filter_map(|i| i.value.strip_prefix("/0/"))
+        .map(|rest| format!("/1/{rest}"))
+        .any(|at| json::pointer(list, &at).is_some())
 }
 
 fn is_blank(body: &RawValue, at: &str) -> bool {
@@ -209,9 +211,11 @@ fn text(body: &RawValue, at: &str, what: &str) -> Result<String, RowError> {
 }
 
 fn time(hook: &v1::Hook, body: &RawValue, at: &str) -> Result<i64, RowError> {
-    let zone = Some(hook.time_zone.as_str()).filter(|name| !name.is_empty());
-    let zone = zone.map(sojourn_journey::reading::zone_or_offset).transpose();
-    let zone = zone.map_err(|why| RowError::new(at, why))?;
+    let zone = Some(hook.time_zone.as_str())
+        .filter(|name| !name.is_empty())
+        .map(sojourn_journey::reading::zone_or_offset)
+        .transpose()
+        .map_err(|why| RowError::new(at, why))?;
     read_time(at, &text(body, at, "a time")?, zone)
 }
 

@@ -9,8 +9,8 @@ pub const DERIVED_ID: &str = "(its own)";
 /// The HTTP request that a sample describes.
 pub fn request(sample: &v1::PreviewHookRequest) -> Request {
     let (path, query) = sample.path.split_once('?').unwrap_or((&sample.path, ""));
-    let headers = sample.headers.iter();
-    let headers = headers.map(|(name, value)| (name.to_ascii_lowercase(), value.clone()));
+    let headers =
+        sample.headers.iter().map(|(name, value)| (name.to_ascii_lowercase(), value.clone()));
     let mut request = Request {
         method: "POST".to_owned(),
         url: sample.path.clone(),
@@ -20,8 +20,10 @@ pub fn request(sample: &v1::PreviewHookRequest) -> Request {
         body: sample.body.clone().into_bytes(),
     };
     // As with curl, a sample without a content type is JSON or a form.
-    let content_type = request.headers.entry("content-type".to_owned());
-    content_type.or_insert_with(|| "application/x-www-form-urlencoded".to_owned());
+    request
+        .headers
+        .entry("content-type".to_owned())
+        .or_insert_with(|| "application/x-www-form-urlencoded".to_owned());
     request
 }
 
@@ -64,8 +66,8 @@ pub fn event(
     check: impl FnOnce(v1::Signal) -> Result<v1::Signal, String>,
 ) -> v1::PreviewedEvent {
     let checked = item.event.and_then(|mut event| {
-        let consents = event.consents.iter();
-        let notes = consents.map(|one| format!("lifts older opt-outs of {}", one.address));
+        let notes =
+            event.consents.iter().map(|one| format!("lifts older opt-outs of {}", one.address));
         event.notes.extend(notes);
         event.notes.extend(event.links.iter().map(Link::to_string));
         let merge = event.person.as_ref().filter(|person| person.is_merge());

@@ -34,8 +34,9 @@ pub fn items(hook: &v1::Hook, request: &Request, id: &str) -> Result<Items, Unre
         _ => BTreeMap::new(),
     };
     let address = given.get(EMAIL).map(Value::to_text).unwrap_or_default();
-    let customer = Identifier::new(EMAIL, address.trim()).ok();
-    let Some(Identifier { name, value }) = customer.filter(|key| is_address(&key.value)) else {
+    let Some(Identifier { name, value }) =
+        Identifier::new(EMAIL, address.trim()).ok().filter(|key| is_address(&key.value))
+    else {
         return Err(Unreadable::Malformed("the email address is missing or not valid".to_owned()));
     };
     let mut data = BTreeMap::new();

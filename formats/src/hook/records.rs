@@ -189,8 +189,8 @@ impl Rules {
             let Some(record) = rule.name.read("link.id", reader)? else {
                 continue;
             };
-            let removed = rule.removed.as_ref();
-            let removed = removed.map(|condition| reader.holds("link.removed", condition));
+            let removed =
+                rule.removed.as_ref().map(|condition| reader.holds("link.removed", condition));
             links.push(Link {
                 record,
                 is_shared: rule.is_shared,

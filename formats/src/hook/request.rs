@@ -79,8 +79,7 @@ impl Request {
             let spaced = text.replace('+', " ");
             let decoded =
                 [text, spaced.as_str()].map(|t| percent_decode_str(t).decode_utf8_lossy());
-            let mut secrets = given.iter().filter(|secret| !secret.is_empty());
-            secrets.any(|secret| {
+            given.iter().filter(|secret| !secret.is_empty()).any(|secret| {
                 let secret = secret.as_str();
                 text.contains(secret) || decoded.iter().any(|text| text.contains(secret))
             })
@@ -88,8 +87,7 @@ impl Request {
         self.headers.retain(|_, value| !has_secret(value));
         let fields: Vec<_> = self.query.split('&').filter(|f| !has_secret(f)).collect();
         self.query = fields.join("&");
-        let segments = self.path.split('/');
-        let segments = segments.map(|s| if has_secret(s) { "[hidden]" } else { s });
+        let segments = self.path.split('/').map(|s| if has_secret(s) { "[hidden]" } else { s });
         self.path = segments.collect::<Vec<_>>().join("/");
     }
 

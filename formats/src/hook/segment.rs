@@ -47,8 +47,11 @@ pub fn type_prefix(hook: &v1::Hook) -> String {
 /// Whether the identifier can join an anonymous visitor to a person but never two people: it is shared, and weaker than
 /// every identifier that is not.
 pub fn links_only_visitors(identity: &Settings, name: &str) -> bool {
-    let mut weaker = identity.names.iter().skip_while(|listed| *listed != name);
-    weaker.all(|listed| identity.shared.contains(listed))
+    identity
+        .names
+        .iter()
+        .skip_while(|listed| *listed != name)
+        .all(|listed| identity.shared.contains(listed))
 }
 
 /// The body of a request: one call, or a batch of them.
@@ -190,8 +193,8 @@ fn take_object(fields: &mut Object, name: &str) -> Result<Object, Skip> {
 /// Spaces become underscores. A name that would lose other characters gets a hash, so that `Pro` and `Pro+` stay apart.
 fn event_type(prefix: &str, name: &str) -> String {
     let is_allowed = |c: char| c.is_ascii_alphanumeric() || matches!(c, '_' | '.' | '-');
-    let words = name.split(|c| !is_allowed(c)).filter(|w| !w.is_empty());
-    let words = words.collect::<Vec<_>>().join("_");
+    let words =
+        name.split(|c| !is_allowed(c)).filter(|w| !w.is_empty()).collect::<Vec<_>>().join("_");
     let mut kind = format!("{prefix}{words}");
     if kind.len() <= SIGNAL_TYPE_BYTES && name.chars().all(|c| c == ' ' || is_allowed(c)) {
         return kind;
@@ -221,8 +224,11 @@ impl Mapper<'_> {
         let own = fields.get("traits").filter(|_| call == Some("identify"));
         let shared = || self.context.get("traits")?.as_object();
         let places = [own.and_then(Value::as_object), context_traits(fields).or_else(shared)];
-        let mut places = places.into_iter().flatten().filter(|_| !self.key.browser);
-        let traits = places.find(|traits| traits.iter().any(|(k, v)| is_opt_out(k, v)))?;
+        let traits = places
+            .into_iter()
+            .flatten()
+            .filter(|_| !self.key.browser)
+            .find(|traits| traits.iter().any(|(k, v)| is_opt_out(k, v)))?;
         let time = self.time(fields).ok().flatten();
         // Only `identify` links addresses.
         let linked = (call == Some("identify")).then_some(traits);
@@ -404,8 +410,7 @@ impl Mapper<'_> {
         };
         // Correct clock skew only for browsers. Servers have accurate clocks, and may resend an old `sentAt` when they
         // retry.
-        let sent_at = self.sent_at.filter(|_| self.key.browser);
-        let skew = sent_at.map(|sent| self.source.now - sent.0);
+        let skew = self.sent_at.filter(|_| self.key.browser).map(|sent| self.source.now - sent.0);
         let skew = skew.filter(|skew| skew.abs() > SKEW).unwrap_or(0);
         Ok(Some(time.saturating_add(skew)))
     }

@@ -141,9 +141,11 @@ impl Verify {
     pub fn proof(&self, scope: &Scope) -> Result<Proof, String> {
         let reader = scope.reader(REQUEST_BUDGET, None);
         let given = into_list(reader.required("verify.given", &self.given)?);
-        let given = given.iter().take(SIGNATURES);
-        let given = given.map(|value| scalar("verify.given", value));
-        let given = given.collect::<Result<Vec<_>, _>>()?;
+        let given = given
+            .iter()
+            .take(SIGNATURES)
+            .map(|value| scalar("verify.given", value))
+            .collect::<Result<Vec<_>, _>>()?;
         let mut written = Value::Null;
         let mut time = None;
         if !self.time.is_empty() {
@@ -194,8 +196,10 @@ pub(super) fn parse(entry: &Entry<'_>) -> Result<Verify, String> {
         return Err(entry.error("`tolerance` needs `time`"));
     }
     let claims: Option<Vec<(String, String)>> = entry.optional("claims", |claims| {
-        let each = claims.entries()?.iter();
-        each.map(|(key, node)| Ok((key.name.clone(), claims.child(&key.name, node).text()?)))
+        claims
+            .entries()?
+            .iter()
+            .map(|(key, node)| Ok((key.name.clone(), claims.child(&key.name, node).text()?)))
             .collect()
     })?;
     let claims = claims.unwrap_or_default();
@@ -225,8 +229,7 @@ pub(super) fn parse(entry: &Entry<'_>) -> Result<Verify, String> {
 
 /// The topics are required, because Amazon signs the messages of all its customers with the same key.
 fn topics(entry: &Entry<'_>) -> Result<Vec<Topic>, String> {
-    let service = entry.optional("service", Entry::text)?;
-    let service = service.filter(|url| !url.is_empty());
+    let service = entry.optional("service", Entry::text)?.filter(|url| !url.is_empty());
     let listed = entry.required("topic")?;
     let arns = listed.list();
     if !(1..=TOPICS).contains(&arns.len()) {

@@ -58,11 +58,12 @@ impl Fields {
     }
 
     pub fn data(mapping: &Mapping) -> Fields {
-        let json = mapping.data_json.iter();
-        let json = json.map(|name| Field::new(name, Some(Form::Json)));
+        let json = mapping.data_json.iter().map(|name| Field::new(name, Some(Form::Json)));
         if let Some(names) = &mapping.data {
-            let names = names.iter().filter(|name| !mapping.data_json.contains(name));
-            let fields = names.map(|name| Field::new(name, None));
+            let fields = names
+                .iter()
+                .filter(|name| !mapping.data_json.contains(name))
+                .map(|name| Field::new(name, None));
             return Fields::Chosen(fields.chain(json).collect());
         }
         let attributes = mapping.attributes.iter().flat_map(|name| {

@@ -110,7 +110,10 @@ fn child<'a>(value: &'a Value, name: &str) -> Option<(&'a str, &'a Value)> {
 fn parameter<'a>(pairs: &'a [Value], name: &str) -> Option<&'a Value> {
     let pair = pairs.iter().find(|pair| pair["key"] == name || pair["name"] == name)?;
     let value = pair.get("value")?;
-    let mut members = value.as_object().into_iter().flatten();
-    let typed = members.find(|(key, typed)| key.ends_with("_value") && !typed.is_null());
+    let typed = value
+        .as_object()
+        .into_iter()
+        .flatten()
+        .find(|(key, typed)| key.ends_with("_value") && !typed.is_null());
     Some(typed.map_or(value, |(_, typed)| typed))
 }

@@ -114,8 +114,8 @@ impl Input {
     fn text(&self) -> Result<Opened, String> {
         let source = self.source.clone();
         let size = self.source.size();
-        let opened = open::from_seekable(source, size, self.encoding, &self.options);
-        let mut opened = opened.map_err(|error| self.advice(&error.to_string()))?;
+        let mut opened = open::from_seekable(source, size, self.encoding, &self.options)
+            .map_err(|error| self.advice(&error.to_string()))?;
         if self.text_bytes.is_some() {
             opened.reader = self.limit(self.text_bytes).apply(opened.reader);
         }

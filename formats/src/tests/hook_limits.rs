@@ -16,8 +16,7 @@ fn read(document: &str, body: &Value) -> Result<Items, Unreadable> {
 /// A Zoho CRM notification whose `affected_values` are in the reverse order of its `ids`.
 fn notification(module: &str, records: usize, values: impl Fn(usize) -> Value) -> Value {
     let ids = Vec::from_iter((0..records).map(|n| format!("r{n}")));
-    let changes = (0..records).rev();
-    let changes = changes.map(|n| json!({ "record_id": ids[n], "values": values(n) }));
+    let changes = (0..records).rev().map(|n| json!({ "record_id": ids[n], "values": values(n) }));
     json!({
         "module": module, "operation": "update", "server_time": 1_772_445_600_000_i64,
         "ids": ids, "affected_values": Vec::from_iter(changes),

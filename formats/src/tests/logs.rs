@@ -128,8 +128,10 @@ fn what_is_no_log_is_refused_when_it_is_opened() {
 fn events_of_a_log_have_ids_of_their_content() {
     let ids = |text: &str| -> Vec<String> {
         let rows = read_all(text, Format::Xes, &Mapping::default());
-        let good = rows.iter().filter(|row| !row.contains("error"));
-        good.map(|row| row.split(' ').nth(1).unwrap_or_default().to_owned()).collect()
+        rows.iter()
+            .filter(|row| !row.contains("error"))
+            .map(|row| row.split(' ').nth(1).unwrap_or_default().to_owned())
+            .collect()
     };
     let event = |name: &str| {
         format!(

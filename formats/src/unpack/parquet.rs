@@ -232,8 +232,10 @@ fn json(field: &Field, column: Option<&Type>) -> Value {
                 }
                 _ => text(key, None),
             };
-            let entries = map.entries().iter();
-            entries.map(|(key, value)| (name(key), json(value, child(entry, 1)))).collect()
+            map.entries()
+                .iter()
+                .map(|(key, value)| (name(key), json(value, child(entry, 1))))
+                .collect()
         }
         Field::Bytes(bytes) if column.is_some_and(is_interval) => {
             readable::interval(bytes.data()).into()

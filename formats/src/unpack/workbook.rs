@@ -73,16 +73,18 @@ pub(super) fn sheets(source: Source, limit: &Limit) -> io::Result<Vec<String>> {
 
 fn load(source: Source, limit: &Limit) -> io::Result<(Workbook, Survey)> {
     let survey = workbook_limits::check(&source.uncounted(), limit)?;
-    let loaded = catch_unwind(AssertUnwindSafe(|| Xlsx::new(BufReader::new(source))));
-    let loaded = loaded.map_err(|_| damaged(WHAT, "unexpected content"))?;
+    let loaded = catch_unwind(AssertUnwindSafe(|| Xlsx::new(BufReader::new(source))))
+        .map_err(|_| damaged(WHAT, "unexpected content"))?;
     Ok((loaded.map_err(|e| damaged(WHAT, e))?, survey))
 }
 
 fn visible_sheets(workbook: &Workbook) -> Vec<String> {
-    let sheets = workbook.sheets_metadata().iter();
-    let visible =
-        sheets.filter(|s| s.typ == SheetType::WorkSheet && s.visible == SheetVisible::Visible);
-    visible.map(|sheet| sheet.name.clone()).collect()
+    workbook
+        .sheets_metadata()
+        .iter()
+        .filter(|s| s.typ == SheetType::WorkSheet && s.visible == SheetVisible::Visible)
+        .map(|sheet| sheet.name.clone())
+        .collect()
 }
 
 struct Sheet {
@@ -100,8 +102,8 @@ impl Sheet {
         let is_1904 = self.workbook.has_1904_epoch();
         let mut merged = self.merged_cells()?;
         let uncalculated = self.uncalculated_columns()?;
-        let cells = self.workbook.worksheet_cells_reader(&self.name);
-        let mut cells = cells.map_err(|e| damaged(WHAT, e))?;
+        let mut cells =
+            self.workbook.worksheet_cells_reader(&self.name).map_err(|e| damaged(WHAT, e))?;
         let mut row: Vec<String> = Vec::new();
         let mut current = 0;
         let mut width = 0;
@@ -175,8 +177,8 @@ impl Sheet {
         if !(self.survey.has_formulas && self.survey.needs_recalculation) {
             return Ok(zeros);
         }
-        let cells = self.workbook.worksheet_cells_reader(&self.name);
-        let mut cells = cells.map_err(|e| damaged(WHAT, e))?;
+        let mut cells =
+            self.workbook.worksheet_cells_reader(&self.name).map_err(|e| damaged(WHAT, e))?;
         while let Some(cell) =
             cells.next_cell_with_formula_metadata().map_err(|e| damaged(WHAT, e))?
         {

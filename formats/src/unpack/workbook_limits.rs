@@ -95,8 +95,8 @@ fn check_size(archive: &mut Archive, limit: &Limit) -> io::Result<()> {
     for index in 0..archive.len() {
         let mut part = archive.by_index(index).map_err(|e| damaged(WHAT, e))?;
         loop {
-            let count = io::copy(&mut (&mut part).take(STEP), &mut io::sink());
-            let count = count.map_err(|e| damaged(WHAT, e))?;
+            let count = io::copy(&mut (&mut part).take(STEP), &mut io::sink())
+                .map_err(|e| damaged(WHAT, e))?;
             total += count;
             limit.check(total, EXPANSION)?;
             if count < STEP {

@@ -161,8 +161,11 @@ fn headed<'a>(columns: &[&'a Column], headings: &[&str]) -> Option<&'a Column> {
     let heading =
         |column: &Column| squash(&fold(column.name.rsplit('.').next().unwrap_or_default()));
     headings.iter().find_map(|wanted| {
-        let matching = columns.iter().copied().filter(|column| heading(column) == *wanted);
-        matching.min_by_key(|column| column.name.matches('.').count())
+        columns
+            .iter()
+            .copied()
+            .filter(|column| heading(column) == *wanted)
+            .min_by_key(|column| column.name.matches('.').count())
     })
 }
 

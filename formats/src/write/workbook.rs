@@ -62,8 +62,7 @@ impl<W: Write + Send> Xlsx<W> {
         if self.row == SHEET_ROWS {
             self.add_sheet(columns).map_err(io::Error::other)?;
         }
-        let sheet = self.book.worksheet_from_index(self.sheets - 1);
-        let sheet = sheet.map_err(io::Error::other)?;
+        let sheet = self.book.worksheet_from_index(self.sheets - 1).map_err(io::Error::other)?;
         let line = self.row;
         for (cell, at) in row.iter().zip(0..u16::MAX) {
             let written = match *cell {
@@ -94,8 +93,7 @@ impl<W: Write + Send> Xlsx<W> {
 
     pub fn finish(mut self) -> io::Result<Vec<String>> {
         let mut out = BufWriter::new(self.out);
-        let saved = self.book.save_to_writer(&mut out);
-        saved.map_err(io::Error::other)?;
+        self.book.save_to_writer(&mut out).map_err(io::Error::other)?;
         out.flush()?;
         let mut notes = Vec::new();
         if self.sheets > 1 {

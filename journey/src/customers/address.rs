@@ -74,8 +74,10 @@ impl Customer {
         let keeps_times = Feature::CurrentAddress.is_available_at(level);
         let route = identity.and_then(|settings| settings.route(sent).ok().flatten());
         let dated = |i: &Identifier| signal.address_time_of(&i.name, occurred);
-        let ranked = route.iter().flat_map(|r| r.identifiers.iter().enumerate());
-        let linked = ranked.filter_map(|(rank, i)| (rank > 0 || dated(i).is_some()).then_some(i));
+        let linked = route
+            .iter()
+            .flat_map(|r| r.identifiers.iter().enumerate())
+            .filter_map(|(rank, i)| (rank > 0 || dated(i).is_some()).then_some(i));
         let is_routed =
             |i: &Identifier| route.is_some() && identity.is_some_and(|s| s.rank(&i.name).is_some());
         let others = sent.iter().skip(1).filter(|i| {
@@ -213,8 +215,10 @@ impl Customer {
         let latest = self.links.latest.get(name);
         let latest = latest.map(|latest| (latest.value.as_str(), latest.began()));
         let all = self.identifiers.iter().filter(|i| i.name == name);
-        let mut all = latest.into_iter().chain(all.map(|i| (i.value.as_str(), OLDEST)));
-        all.find(|(value, _)| self.is_usable(name, value))
+        latest
+            .into_iter()
+            .chain(all.map(|i| (i.value.as_str(), OLDEST)))
+            .find(|(value, _)| self.is_usable(name, value))
     }
 
     fn is_usable(&self, name: &str, value: &str) -> bool {

@@ -144,16 +144,15 @@ impl Customer {
     }
 
     fn last_run(&self, slot: Slot<'_>) -> Option<&Run> {
-        let runs = self.runs.iter().filter(|run| run.slot() == slot);
-        runs.max_by_key(|run| run.run)
+        self.runs.iter().filter(|run| run.slot() == slot).max_by_key(|run| run.run)
     }
 
     /// Makes run `id` the latest of its journey and instance by dropping those with higher numbers, and gives it
     /// `past`, the combined history of both customers.
     fn make_latest(&mut self, workspace: &str, id: Option<ExecutionId>, past: Past) {
         let key = &self.key;
-        let mut runs = self.runs.iter_mut();
-        let Some(latest) = runs.find(|run| Some(run.id(workspace, key)) == id) else {
+        let Some(latest) = self.runs.iter_mut().find(|run| Some(run.id(workspace, key)) == id)
+        else {
             return;
         };
         let lapsed = latest.past.lapsed;
@@ -208,8 +207,8 @@ pub fn adopt(
     if let Some(theirs) = &from.broadcasts {
         Arc::make_mut(into.broadcasts.get_or_insert_default()).absorb(theirs);
     }
-    let slots = from.runs.iter().map(Run::slot);
-    let slots: BTreeSet<Slot<'_>> = slots.chain(executions.iter().map(|e| e.slot())).collect();
+    let slots: BTreeSet<Slot<'_>> =
+        from.runs.iter().map(Run::slot).chain(executions.iter().map(|e| e.slot())).collect();
     let mut reserved = into.forgotten;
     for slot in slots {
         let ours = into.last_run(slot).map_or(0, |run| run.run);
@@ -271,11 +270,11 @@ fn adopt_slot(
     is_listed: impl Fn(&Run) -> bool,
     adoption: &mut Adoption,
 ) -> u32 {
-    let theirs = from.runs.iter().filter(|run| run.slot() == slot);
-    let listed: Vec<&Run> = theirs.filter(|run| is_listed(run)).collect();
+    let listed: Vec<&Run> =
+        from.runs.iter().filter(|run| run.slot() == slot).filter(|run| is_listed(run)).collect();
     let moving = executions.iter().filter(|e| e.slot() == slot);
-    let numbers = listed.iter().map(|run| run.run);
-    let numbers: BTreeSet<u32> = numbers.chain(moving.clone().map(|e| e.run)).collect();
+    let numbers: BTreeSet<u32> =
+        listed.iter().map(|run| run.run).chain(moving.clone().map(|e| e.run)).collect();
 
     let before = into.last_run(slot).map_or(0, |run| run.run);
     let archive = crate::broadcast::of_journey(slot.0).and(into.broadcasts.as_ref());

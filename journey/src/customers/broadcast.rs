@@ -152,8 +152,7 @@ impl Schedule {
         let invalid = || "expected a date and time such as 2027-01-05T09:00".to_owned();
         let wall = || {
             let is_plain = at.contains(':') && !at.contains('[');
-            let parsed = at.parse::<DateTime>().ok();
-            parsed.filter(|_| is_plain).ok_or_else(invalid)
+            at.parse::<DateTime>().ok().filter(|_| is_plain).ok_or_else(invalid)
         };
         let in_zone = |zone: TimeZone| shifted_instant(wall()?, &zone).ok_or_else(invalid);
         let (first, last) = match (Time::parse(at), is_local) {
@@ -191,9 +190,10 @@ impl Schedule {
     /// When the last email can be due.
     pub fn last_due(&self) -> Time {
         let last = TimeZone::fixed(LAST_ZONE);
-        let local = self.local.as_ref();
-        let due = local.and_then(|(wall, _)| shifted_instant(*wall, &last));
-        due.unwrap_or(self.starts_at)
+        self.local
+            .as_ref()
+            .and_then(|(wall, _)| shifted_instant(*wall, &last))
+            .unwrap_or(self.starts_at)
     }
 
     /// Why a member is left out when enrolled at `now`. Members who pass are checked again just before sending.

@@ -50,8 +50,7 @@ pub fn remarks(customer: Option<&Customer>, signal: &Signal, occurred: Time) -> 
         }
     }
     for name in reading::ZONE_ATTRIBUTES {
-        let zone = signal.attributes.get(name).map(|zone| zone.to_text());
-        let zone = zone.unwrap_or_default();
+        let zone = signal.attributes.get(name).map(|zone| zone.to_text()).unwrap_or_default();
         if zone.is_empty() || reading::zone_or_offset(&zone).is_ok() {
             continue;
         }
@@ -215,8 +214,8 @@ impl ContactPolicy {
     }
 
     pub(crate) fn check(&self) -> Result<(), String> {
-        let of = self.caps.iter().map(|cap| &cap.of);
-        let mut of = of.chain(self.quiet.iter().map(|quiet| &quiet.of));
+        let mut of =
+            self.caps.iter().map(|cap| &cap.of).chain(self.quiet.iter().map(|quiet| &quiet.of));
         if of.any(Vec::is_empty) {
             return Err(
                 "`of` is empty: expected email, or the names of endpoints or calls".to_owned()
@@ -266,8 +265,11 @@ impl ContactPolicy {
 
     /// The longest period of the caps on a channel; `None` if it has no cap.
     pub fn looks_back(&self, channel: &str) -> Option<Span> {
-        let caps = self.caps.iter().filter(|cap| cap.of.iter().any(|name| name == channel));
-        caps.map(|cap| cap.within).max()
+        self.caps
+            .iter()
+            .filter(|cap| cap.of.iter().any(|name| name == channel))
+            .map(|cap| cap.within)
+            .max()
     }
 
     /// The longest period of any cap.
@@ -286,8 +288,11 @@ impl ContactPolicy {
         own: Option<&TimeZone>,
     ) -> Verdict {
         // Check caps only outside quiet hours, because they may clear before the message can be sent.
-        let waits = self.quiet.iter().filter(|quiet| has(&quiet.of, what));
-        let ends = waits.filter_map(|quiet| quiet.ends(now, own));
+        let ends = self
+            .quiet
+            .iter()
+            .filter(|quiet| has(&quiet.of, what))
+            .filter_map(|quiet| quiet.ends(now, own));
         let verdict = match ends.max_by_key(|(until, _)| *until) {
             Some((until, why)) => Verdict::Wait { until, why },
             None => self.judge_caps(what, sent, position, now),
@@ -347,8 +352,11 @@ impl ContactPolicy {
         let mut skip = None;
         let mut is_postponed = wait.is_some();
         for cap in self.caps.iter().filter(|cap| has(&cap.of, what)) {
-            let counted = sent.iter().filter(|(kind, _)| has(&cap.of, kind));
-            let mut expiries: Vec<Time> = counted.map(|(_, at)| at.plus(cap.within)).collect();
+            let mut expiries: Vec<Time> = sent
+                .iter()
+                .filter(|(kind, _)| has(&cap.of, kind))
+                .map(|(_, at)| at.plus(cap.within))
+                .collect();
             expiries.retain(|expires| *expires > now);
             expiries.sort_unstable();
             let Some(excess) = expiries.len().checked_sub(cap.at_most) else {

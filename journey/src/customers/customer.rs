@@ -321,9 +321,12 @@ impl Customer {
         let is_broadcast = |r: &Run| crate::broadcast::of_journey(&r.journey).is_some();
         let counts = |r: &&Run| !(r.is_active() && is_broadcast(r));
         while self.runs.iter().filter(counts).count() > limits::RUNS {
-            let ended = self.runs.iter().enumerate().filter(|(_, r)| !r.is_active());
-            let Some((first, _)) =
-                ended.min_by_key(|(place, r)| (!is_broadcast(r), r.ended, *place))
+            let Some((first, _)) = self
+                .runs
+                .iter()
+                .enumerate()
+                .filter(|(_, r)| !r.is_active())
+                .min_by_key(|(place, r)| (!is_broadcast(r), r.ended, *place))
             else {
                 return;
             };

@@ -180,8 +180,7 @@ impl DateRule {
 }
 
 fn fields(expression: &Expression) -> impl Iterator<Item = &str> {
-    let paths = expression.builtins().iter();
-    paths.filter_map(|path| path.0.get(1)).map(String::as_str)
+    expression.builtins().iter().filter_map(|path| path.0.get(1)).map(String::as_str)
 }
 
 fn day_of(time: Time, zone: &TimeZone) -> Option<Date> {

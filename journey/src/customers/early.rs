@@ -121,8 +121,11 @@ fn is_for_any(compiled: &Compiled, instance: Option<&str>) -> bool {
 }
 
 fn last_run<'c>(customer: &'c Customer, journey: &str, instance: Option<&str>) -> Option<&'c Run> {
-    let runs = customer.runs.iter();
-    runs.filter(|r| r.journey == journey && r.instance.as_deref() == instance).max_by_key(|r| r.run)
+    customer
+        .runs
+        .iter()
+        .filter(|r| r.journey == journey && r.instance.as_deref() == instance)
+        .max_by_key(|r| r.run)
 }
 
 impl EarlyFact {

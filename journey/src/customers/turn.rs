@@ -331,8 +331,11 @@ impl Turn {
         let refusal = changes.parts.first().and_then(DecisionPart::refusal);
         match (self.purpose, first_event, refusal) {
             (Purpose::Signal, ..) if changes.moment.history => {
-                let unwoken = changes.executions.iter().filter(|e| e.awaits_wake());
-                let notes = unwoken.map(|e| format!("{AWAITS_WAKE}{}", e.id(workspace)));
+                let notes = changes
+                    .executions
+                    .iter()
+                    .filter(|e| e.awaits_wake())
+                    .map(|e| format!("{AWAITS_WAKE}{}", e.id(workspace)));
                 changes.notes.extend(notes);
             }
             (Purpose::Notice(notice), ..) if changes.refuses_entry() => {

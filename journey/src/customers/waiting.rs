@@ -160,8 +160,7 @@ impl Customer {
         if self.waiting.is_empty() {
             return BTreeSet::new();
         }
-        let entries = self.waiting.iter().filter(|w| w.entry.is_some());
-        entries.map(|w| w.journey.clone()).collect()
+        self.waiting.iter().filter(|w| w.entry.is_some()).map(|w| w.journey.clone()).collect()
     }
 
     /// A number that changes with each step in releasing a journey's queue.

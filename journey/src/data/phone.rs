@@ -37,8 +37,11 @@ impl Phone {
         let text = text.trim_matches(|c: char| is_invisible(c) || c == '\'');
         let text = without_extension(after_scheme(text).unwrap_or(text));
         // Numeric columns with empty cells are often exported as floating point, which adds `.0`.
-        let whole = text.strip_suffix(".0").filter(|whole| is_digits(whole));
-        let text = whole.unwrap_or(text).trim_start_matches(is_punctuation);
+        let text = text
+            .strip_suffix(".0")
+            .filter(|whole| is_digits(whole))
+            .unwrap_or(text)
+            .trim_start_matches(is_punctuation);
         // Australia's 0011 cannot be confused with 00, because no number starts with +11.
         let mut prefixes = ["+00", "+", "0011", "00"].into_iter();
         match prefixes.find_map(|prefix| text.strip_prefix(prefix)) {
@@ -114,15 +117,14 @@ fn without_extension(text: &str) -> &str {
 }
 
 fn digits(text: &str, length: RangeInclusive<usize>) -> Option<String> {
-    let digits = text.chars().filter(|c| !is_punctuation(*c)).map(digit);
-    let digits: String = digits.collect::<Option<_>>()?;
+    let digits: String =
+        text.chars().filter(|c| !is_punctuation(*c)).map(digit).collect::<Option<_>>()?;
     length.contains(&digits.len()).then_some(digits)
 }
 
 fn digit(c: char) -> Option<char> {
     let value = |zero: &char| u32::from(c).checked_sub(u32::from(*zero));
-    let mut values = ZEROS.iter().filter_map(value);
-    values.find_map(|value| char::from_digit(value, 10))
+    ZEROS.iter().filter_map(value).find_map(|value| char::from_digit(value, 10))
 }
 
 fn is_digits(text: &str) -> bool {

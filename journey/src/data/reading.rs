@@ -24,8 +24,7 @@ pub fn number(value: &Value) -> Option<Value> {
     match value {
         Value::Int(_) | Value::Double(_) => Some(value.clone()),
         Value::String(text) => {
-            let whole = text.trim().parse().ok().map(Value::Int);
-            whole.or_else(|| decimal(text).map(Value::Double))
+            text.trim().parse().ok().map(Value::Int).or_else(|| decimal(text).map(Value::Double))
         }
         _ => None,
     }

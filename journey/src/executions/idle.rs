@@ -24,8 +24,10 @@ impl Transition {
 impl Compiled {
     /// Whether an `idle` trigger in any stage names this signal type.
     pub(crate) fn counts_as_activity(&self, kind: &str) -> bool {
-        let mut transitions = self.stages.iter().flat_map(|stage| &stage.transitions);
-        transitions.any(|transition| transition.is_restarted_by(kind))
+        self.stages
+            .iter()
+            .flat_map(|stage| &stage.transitions)
+            .any(|transition| transition.is_restarted_by(kind))
     }
 }
 

@@ -263,12 +263,14 @@ impl Execution {
 
     /// Replaces the progress in all stages with what a migration has kept.
     pub(crate) fn move_progress(&mut self, kept: &[MovedNote]) {
-        let moved = kept.iter().filter_map(|MovedNote { from, to, value }| {
-            let mut note = self.note(NoteKey::Progress(from))?.clone();
-            note.value.clone_from(value);
-            Some((NoteKey::Progress(to).path(), note))
-        });
-        let moved: Vec<_> = moved.collect();
+        let moved: Vec<_> = kept
+            .iter()
+            .filter_map(|MovedNote { from, to, value }| {
+                let mut note = self.note(NoteKey::Progress(from))?.clone();
+                note.value.clone_from(value);
+                Some((NoteKey::Progress(to).path(), note))
+            })
+            .collect();
         self.facts.retain(|path, _| match NoteKey::of(path) {
             Some(NoteKey::Progress(place)) => Place::parse(place).stage.is_none(),
             _ => true,

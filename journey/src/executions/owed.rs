@@ -37,8 +37,7 @@ pub fn owes_release(state: &Execution) -> bool {
 
 /// The timers that the scheduler fires: those that wait neither for a hold to end nor for a history import.
 fn scheduled(state: &Execution) -> impl Iterator<Item = &Timer> {
-    let timers = state.timers.iter();
-    timers.filter(|t| !t.waits && t.replay_at.is_none())
+    state.timers.iter().filter(|t| !t.waits && t.replay_at.is_none())
 }
 
 /// The timer that the scheduler fires next. Ties go to the one that was armed first.
@@ -58,8 +57,11 @@ pub fn next_replay(
     until: Time,
     wanted: impl Fn(&Timer) -> bool,
 ) -> Option<&Timer> {
-    let timers = state.timers.iter();
-    timers.filter(|t| t.replay_at.is_some() && t.due <= until && wanted(t)).min_by_key(|t| t.due)
+    state
+        .timers
+        .iter()
+        .filter(|t| t.replay_at.is_some() && t.due <= until && wanted(t))
+        .min_by_key(|t| t.due)
 }
 
 /// Among a customer's executions, the earliest timer that imported history left overdue and that was due by `until`. Skips timers
@@ -82,8 +84,7 @@ pub fn next_due(state: &Execution) -> Option<Time> {
 /// Different lists, rounds and visits are independent, so a failing delivery blocks only the actions that the author put after
 /// it.
 pub fn ready(state: &Execution) -> impl Iterator<Item = &Owed> {
-    let all = state.owed.iter();
-    all.filter(|owed| predecessors(state, owed).next().is_none())
+    state.owed.iter().filter(|owed| predecessors(state, owed).next().is_none())
 }
 
 /// The pending actions that come before `owed` in its list.
@@ -92,8 +93,11 @@ pub(crate) fn predecessors<'a>(
     owed: &'a Owed,
 ) -> impl Iterator<Item = &'a Owed> {
     let place = LazyCell::new(|| Place::parse(&owed.action.place));
-    let earlier = state.owed.iter().take_while(|o| o.number < owed.number);
-    earlier.filter(move |before| is_behind(before, owed, *place))
+    state
+        .owed
+        .iter()
+        .take_while(|o| o.number < owed.number)
+        .filter(move |before| is_behind(before, owed, *place))
 }
 
 /// Whether `owed`, at `place`, comes after `before` in the same action list and decision. A list's actions have

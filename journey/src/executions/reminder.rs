@@ -112,8 +112,10 @@ impl Reminder {
         }
         // The newest parsing rules are safe even for a visit from before an upgrade: only future rounds are armed, so
         // reading the date differently does not fire past ones.
-        let date = base.newest_rules().time(&value, &zone);
-        let date = date.map_err(|why| Miss::Error(why.explain(&value)))?;
+        let date = base
+            .newest_rules()
+            .time(&value, &zone)
+            .map_err(|why| Miss::Error(why.explain(&value)))?;
         let mut rounds = Vec::with_capacity(self.leads.len());
         for (lead, round) in self.leads.iter().zip(1..) {
             rounds.push((lead.due(date, &zone)?, round));
@@ -174,8 +176,8 @@ pub fn outdated(
 ) -> Option<&'static str> {
     let stage = compiled.by_name.get(&execution.visit.stage)?;
     let tied = |a: &Action| a.place == owed.action.place && a.options.only_in_stage != Some(false);
-    let mut reminders = compiled.stages.get(*stage)?.reminders.iter();
-    let reminder = reminders.find(|r| r.actions.iter().any(tied))?;
+    let reminder =
+        compiled.stages.get(*stage)?.reminders.iter().find(|r| r.actions.iter().any(tied))?;
     let scope = Scope::of_execution(customer, execution, now);
     let Ok(schedule) = reminder.schedule(&compiled.base, &scope) else {
         return Some("the reminder's date is no longer set");

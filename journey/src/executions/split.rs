@@ -103,8 +103,7 @@ impl Compiled {
 
     /// The signal types that the metrics of the journey's splits count.
     pub fn measured(&self) -> impl Iterator<Item = &String> {
-        let metrics = self.splits().flat_map(|split| &split.metrics);
-        metrics.flat_map(|metric| &metric.on)
+        self.splits().flat_map(|split| &split.metrics).flat_map(|metric| &metric.on)
     }
 
     pub fn split(&self, name: &str) -> Option<&Split> {

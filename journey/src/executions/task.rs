@@ -74,8 +74,11 @@ impl<'a> Task<'a> {
     pub(crate) fn resolve(&self, compiled: &Compiled, given: &Value) -> Result<Value, Refusal> {
         let outcomes = self.outcomes();
         if outcomes.is_empty() {
-            let awaited = self.action.awaited.as_deref();
-            let mut tested = awaited.map_or(Vec::new(), |name| tested_results(compiled, name));
+            let mut tested = self
+                .action
+                .awaited
+                .as_deref()
+                .map_or(Vec::new(), |name| tested_results(compiled, name));
             tested.retain(|value| matches!((value, given), (Value::String(_), Value::String(_))));
             return Ok(matching(&tested, given).unwrap_or(given).clone());
         }
@@ -131,13 +134,18 @@ fn matching<'v>(choices: &'v [Value], given: &Value) -> Option<&'v Value> {
 fn tested_results(compiled: &Compiled, name: &str) -> Vec<Value> {
     let path = format!("action.{name}.result");
     let in_stages = compiled.stages.iter().flat_map(|stage| {
-        let transitions = stage.transitions.iter().map(|t| &t.when);
-        transitions
+        stage
+            .transitions
+            .iter()
+            .map(|t| &t.when)
             .chain(stage.repeats.iter().map(|r| &r.when))
             .chain(stage.reminders.iter().map(|r| &r.when))
     });
-    let conditions = in_stages.chain(compiled.exit.iter().map(|exit| &exit.when));
-    conditions.flatten().flat_map(|when| when.compared_with(&path)).collect()
+    in_stages
+        .chain(compiled.exit.iter().map(|exit| &exit.when))
+        .flatten()
+        .flat_map(|when| when.compared_with(&path))
+        .collect()
 }
 
 /// The execution as it would be after completing a task now. Nothing is changed.

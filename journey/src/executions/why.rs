@@ -229,8 +229,7 @@ impl Asking<'_> {
         let Some(to) = transition.to else {
             return self.stay(transition, waits_for);
         };
-        let to = self.compiled.stages.get(to);
-        let to = to.map_or_else(String::new, |s| s.name.clone());
+        let to = self.compiled.stages.get(to).map_or_else(String::new, |s| s.name.clone());
         let lead = format!("to `{to}`");
         let mut way = self.describe(&transition.place, to, lead, waits_for, Guard::of(transition));
         if way.opens_at.is_some() && pins::is_kept(self.state, &transition.place) {
@@ -364,8 +363,12 @@ impl Asking<'_> {
             Trigger::Any(kinds) => kinds.iter().map(|k| signal(k, None)).collect(),
             Trigger::All { kinds, within, .. } => {
                 let until = self.end(within.as_ref());
-                let open = kinds.iter().enumerate().filter(|(n, _)| !saw(*n));
-                let open: Vec<Waiting> = open.map(|step| entry(step, until)).collect();
+                let open: Vec<Waiting> = kinds
+                    .iter()
+                    .enumerate()
+                    .filter(|(n, _)| !saw(*n))
+                    .map(|step| entry(step, until))
+                    .collect();
                 if open.is_empty() {
                     return whole(kinds);
                 }
@@ -373,8 +376,12 @@ impl Asking<'_> {
             }
             Trigger::Sequence { kinds, within, .. } => {
                 let until = self.end(within.as_ref());
-                let open = kinds.iter().enumerate().skip(seen.map_or(0, Vec::len));
-                let open: Vec<Waiting> = open.map(|step| entry(step, until)).collect();
+                let open: Vec<Waiting> = kinds
+                    .iter()
+                    .enumerate()
+                    .skip(seen.map_or(0, Vec::len))
+                    .map(|step| entry(step, until))
+                    .collect();
                 if open.is_empty() {
                     return whole(&kinds[kinds.len().saturating_sub(1)..]);
                 }
@@ -382,13 +389,16 @@ impl Asking<'_> {
             }
             Trigger::Absent { kind, after, .. } => {
                 let until = self.timer(place).map(|t| t.due);
-                let begins = after.iter().filter(|_| until.is_none()).map(|k| signal(k, None));
-                begins.chain([Waiting::Absence { kind: kind.clone(), until }]).collect()
+                after
+                    .iter()
+                    .filter(|_| until.is_none())
+                    .map(|k| signal(k, None))
+                    .chain([Waiting::Absence { kind: kind.clone(), until }])
+                    .collect()
             }
             Trigger::Idle { kinds, .. } => {
                 let until = self.timer(place).map(|t| t.due);
-                let kinds = kinds.iter().cloned();
-                kinds.map(|kind| Waiting::Absence { kind, until }).collect()
+                kinds.iter().cloned().map(|kind| Waiting::Absence { kind, until }).collect()
             }
             Trigger::After(wait) => {
                 vec![Waiting::Time {

@@ -72,8 +72,7 @@ pub fn changes(old: Option<&Compiled>, new: &Compiled) -> Changes {
         };
         all.stages.push(shown(stage, kind, changes));
     }
-    let gone = old.into_iter().flat_map(|old| &old.stages);
-    let gone = gone.filter(|s| find(new, &s.name).is_none());
+    let gone = old.into_iter().flat_map(|old| &old.stages).filter(|s| find(new, &s.name).is_none());
     all.stages.extend(gone.map(|s| shown(s, Some(ChangeKind::Removed), Vec::new())));
     all
 }
@@ -176,16 +175,20 @@ fn compare(old: &[Part], new: &[Part], into: &mut Vec<Change>) {
                 into.push(part.change(ChangeKind::Added, text));
             }
             Some(before) if before.fields != part.fields => {
-                let fields = before.fields.iter().zip(&part.fields);
-                let different: Vec<String> = fields.filter_map(|(a, b)| different(a, b)).collect();
+                let different: Vec<String> = before
+                    .fields
+                    .iter()
+                    .zip(&part.fields)
+                    .filter_map(|(a, b)| different(a, b))
+                    .collect();
                 let text = format!("{}: {}", part.title, different.join("; "));
                 into.push(part.change(ChangeKind::Changed, text));
             }
             Some(_) => {}
         }
     }
-    let known = new.iter().zip(of).filter_map(|(part, o)| Some((part, o?)));
-    let known: Vec<(&Part, usize)> = known.collect();
+    let known: Vec<(&Part, usize)> =
+        new.iter().zip(of).filter_map(|(part, o)| Some((part, o?))).collect();
     if let Some(pair) = known.windows(2).find(|pair| pair[0].1 > pair[1].1) {
         let (part, _) = pair[0];
         let text = format!("{} was tried later: {}", part.title, part.all());

@@ -312,8 +312,8 @@ impl<'k> Builder<'k> {
         compiled.base.journey = Some(outline.into());
         compiled.wakes_on_customer = self.texts.tests_owner || compiled.asks_about_customer();
         idle::remember_activity(&mut compiled);
-        let kinds = compiled.actions().map(|action| action.kind);
-        let needed: Vec<Feature> = kinds.filter_map(ActionKind::feature).collect();
+        let needed: Vec<Feature> =
+            compiled.actions().map(|action| action.kind).filter_map(ActionKind::feature).collect();
         compiled.features.extend(needed);
         Some(compiled)
     }

@@ -73,8 +73,10 @@ pub struct Compiled {
 impl Compiled {
     /// The objects whose facts the journey reads, such as `Books.Invoice`.
     pub fn fact_objects(&self) -> impl Iterator<Item = String> {
-        let paths = self.facts.paths.iter();
-        paths.flat_map(|path| (1..path.0.len()).map(|end| path.0[..end].join(".")))
+        self.facts
+            .paths
+            .iter()
+            .flat_map(|path| (1..path.0.len()).map(|end| path.0[..end].join(".")))
     }
 
     /// Whether the journey uses this signal type: a rule or `happened` names it, or an expression
@@ -92,8 +94,10 @@ impl Compiled {
 
     pub fn actions(&self) -> impl Iterator<Item = &Action> {
         let stages = self.stages.iter().flat_map(|stage| {
-            let lists = stage.enter.iter().chain(&stage.leave);
-            lists
+            stage
+                .enter
+                .iter()
+                .chain(&stage.leave)
                 .chain(stage.deadlines.iter().flat_map(|d| &d.escalate))
                 .chain(stage.repeats.iter().flat_map(|repeat| &repeat.actions))
                 .chain(stage.reminders.iter().flat_map(|r| &r.actions))

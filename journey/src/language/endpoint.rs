@@ -260,8 +260,7 @@ impl Definition {
 
     /// Whether any operation has the rule `unsubscribed`.
     pub fn detects_opt_outs(&self) -> bool {
-        let mut operations = self.operations.iter();
-        operations.any(|op| op.rules.unsubscribed.is_some())
+        self.operations.iter().any(|op| op.rules.unsubscribed.is_some())
     }
 
     /// Whether the definition needs [`Feature::EndpointOptions`](crate::feature::Feature::EndpointOptions).

@@ -76,8 +76,8 @@ impl Outline {
             let value = self.field(name, execution)?;
             Some(((*name).to_owned(), Value::String(value)))
         };
-        let names = FIELDS.iter().filter(|name| **name != "url");
-        let mut fields: BTreeMap<_, _> = names.filter_map(field).collect();
+        let mut fields: BTreeMap<_, _> =
+            FIELDS.iter().filter(|name| **name != "url").filter_map(field).collect();
         let visit = &execution.visit;
         fields.extend([
             ("stage".to_owned(), Value::String(visit.stage.clone())),
@@ -115,8 +115,7 @@ impl Compiled {
 
     /// Whether an action is addressed to the owner.
     pub(crate) fn is_for_owner(&self, action: &Action) -> bool {
-        let both = self.owner().zip(action.to.as_ref());
-        both.is_some_and(|(owner, to)| owner.source == to.source)
+        self.owner().zip(action.to.as_ref()).is_some_and(|(owner, to)| owner.source == to.source)
     }
 }
 

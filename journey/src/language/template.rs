@@ -288,8 +288,9 @@ impl Template {
     /// only tested in conditions do not count.
     pub(crate) fn may_print(&self, is_wanted: &dyn Fn(&str) -> bool) -> bool {
         let is_tested = |at| self.program().is_some_and(|p| p.tested.contains(&at));
-        let mut expressions = self.expressions().enumerate();
-        expressions.any(|(at, expression)| !is_tested(at) && expression.may_return(is_wanted))
+        self.expressions()
+            .enumerate()
+            .any(|(at, expression)| !is_tested(at) && expression.may_return(is_wanted))
     }
 
     fn has_filter(&self, name: &str) -> bool {

@@ -89,11 +89,9 @@ fn unlinked(from: &Customer, other: &Customer) -> Option<String> {
 
 /// Explains why two customers do not fit into one record; `None` if they do. This also prevents a manual merge.
 pub fn exceeds_limits(ours: &Customer, theirs: &Customer) -> Option<String> {
-    let added = theirs.identifiers.iter();
-    let added = added.filter(|i| !ours.identifiers.contains(i));
+    let added = theirs.identifiers.iter().filter(|i| !ours.identifiers.contains(i));
     let identifiers = ours.identifiers.len() + added.count();
-    let runs = ours.runs.iter().chain(&theirs.runs);
-    let active = runs.filter(|run| run.is_active()).count();
+    let active = ours.runs.iter().chain(&theirs.runs).filter(|run| run.is_active()).count();
     let (count, what, limit) = if identifiers > limits::CUSTOMER_IDENTIFIERS {
         (identifiers, "identifiers", limits::CUSTOMER_IDENTIFIERS)
     } else if active > limits::ACTIVE_EXECUTIONS {

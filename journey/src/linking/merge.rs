@@ -136,11 +136,13 @@ impl Customer {
 
     /// Whether the attribute `name` can be set to `value` within the record's limits.
     fn has_room(&self, name: &str, value: &Value) -> bool {
-        let others = self.attributes.iter();
-        let others = others.filter(|(other, _)| *other != name && !consent::is_reserved(other));
-        let (count, bytes) = others.fold((1, name.len() + value.size()), |sum, (name, a)| {
-            (sum.0 + 1, sum.1 + name.len() + a.value.size())
-        });
+        let (count, bytes) = self
+            .attributes
+            .iter()
+            .filter(|(other, _)| *other != name && !consent::is_reserved(other))
+            .fold((1, name.len() + value.size()), |sum, (name, a)| {
+                (sum.0 + 1, sum.1 + name.len() + a.value.size())
+            });
         count <= limits::ATTRIBUTES && bytes <= limits::ATTRIBUTE_BYTES
     }
 

@@ -47,13 +47,13 @@ pub fn order(journey: &Compiled) -> Order {
     let mut follows = Vec::new();
     for (first, there) in led {
         let there = by_itself(journey, there);
-        let next = there.iter().filter_map(|place| concerns.get(place));
-        let next: BTreeSet<&String> = next.flatten().copied().collect();
+        let next: BTreeSet<&String> =
+            there.iter().filter_map(|place| concerns.get(place)).flatten().copied().collect();
         follows.extend(next.into_iter().map(|second| (first.clone(), second.clone())));
     }
     let first = by_itself(journey, BTreeSet::from([JourneyPosition::Before]));
-    let starts = first.iter().filter_map(|place| concerns.get(place));
-    let starts: BTreeSet<&String> = starts.flatten().copied().collect();
+    let starts: BTreeSet<&String> =
+        first.iter().filter_map(|place| concerns.get(place)).flatten().copied().collect();
     Order {
         starts: starts.into_iter().cloned().collect(),
         follows,
@@ -62,15 +62,17 @@ pub fn order(journey: &Compiled) -> Order {
 }
 
 fn enters(journey: &Compiled, kind: &str) -> bool {
-    let mut on = journey.entry.iter().flat_map(|entry| &entry.on);
-    on.any(|named| named == kind)
+    journey.entry.iter().flat_map(|entry| &entry.on).any(|named| named == kind)
 }
 
 /// The positions that a signal of this type can lead to, including `from` if it only advances a pattern. Empty if nothing
 /// there reacts to it.
 fn leads(journey: &Compiled, from: JourneyPosition, kind: &str) -> Vec<JourneyPosition> {
-    let rules = journey.entry.iter().filter(|rule| has(&rule.on, kind));
-    let first = rules.map(|rule| JourneyPosition::Stage(rule.stage));
+    let first = journey
+        .entry
+        .iter()
+        .filter(|rule| has(&rule.on, kind))
+        .map(|rule| JourneyPosition::Stage(rule.stage));
     let mut to = Vec::new();
     let number = match from {
         JourneyPosition::Before if enters(journey, kind) => return first.collect(),
@@ -117,8 +119,8 @@ fn has(kinds: &[String], kind: &str) -> bool {
 fn by_itself(journey: &Compiled, from: BTreeSet<JourneyPosition>) -> BTreeSet<JourneyPosition> {
     let mut open: Vec<JourneyPosition> = from.iter().copied().collect();
     let mut found = from;
-    let entries = journey.entry.iter().flat_map(|rule| &rule.on);
-    let mut untraced: BTreeSet<&String> = entries.chain(&journey.listens).collect();
+    let mut untraced: BTreeSet<&String> =
+        journey.entry.iter().flat_map(|rule| &rule.on).chain(&journey.listens).collect();
     untraced.retain(|kind| is_internal(kind));
     while let Some(place) = open.pop() {
         let mut next = Vec::from_iter(untraced.iter().flat_map(|kind| leads(journey, place, kind)));
@@ -139,18 +141,21 @@ fn without_signal(journey: &Compiled, stage: &Stage) -> Vec<JourneyPosition> {
         return vec![JourneyPosition::After];
     }
     if stage.split.is_some() {
-        let groups = stage.groups().iter();
-        return groups.map(|g| JourneyPosition::Stage(g.to)).collect();
+        return stage.groups().iter().map(|g| JourneyPosition::Stage(g.to)).collect();
     }
     let waits_for_none = |way: &&Transition| {
         !matches!(way.trigger, Trigger::Any(_) | Trigger::All { .. } | Trigger::Sequence { .. })
     };
-    let ways = stage.transitions.iter().filter(waits_for_none);
-    let ways = ways.filter_map(|way| way.to.map(JourneyPosition::Stage));
+    let ways = stage
+        .transitions
+        .iter()
+        .filter(waits_for_none)
+        .filter_map(|way| way.to.map(JourneyPosition::Stage));
     let deadlines = stage.deadlines.iter().filter_map(|deadline| deadline.to);
-    let passed = journey.deadlines.iter();
-    let passed =
-        passed.map(|deadline| deadline.to.map_or(JourneyPosition::After, JourneyPosition::Stage));
+    let passed = journey
+        .deadlines
+        .iter()
+        .map(|deadline| deadline.to.map_or(JourneyPosition::After, JourneyPosition::Stage));
     let exits = journey.exit.iter().filter(|exit| exit.on.is_empty());
     ways.chain(deadlines.map(JourneyPosition::Stage))
         .chain(passed)
@@ -167,8 +172,7 @@ mod tests {
         let checked = Journey::compile(text, &Known::default()).expect("a journey");
         let order = order(&checked.compiled);
         let follows = order.follows.iter().map(|(a, b)| format!("{a} {b}"));
-        let starts = order.starts.iter().map(|kind| format!("begin {kind}"));
-        starts.chain(follows).collect()
+        order.starts.iter().map(|kind| format!("begin {kind}")).chain(follows).collect()
     }
 
     #[test]

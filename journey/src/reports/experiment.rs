@@ -152,9 +152,10 @@ fn measured(compiled: &Compiled, mut counts: SplitTally) -> Vec<(Measure, SplitT
 
 /// The name and share of each group whose share is above 0, and whether it is the baseline.
 fn allocation(split: &Split) -> Vec<(&str, u32, bool)> {
-    let groups = split.open_groups();
-    let groups = groups.map(|group| (group.name.as_str(), group.share, is_baseline(split, group)));
-    let mut groups: Vec<_> = groups.collect();
+    let mut groups: Vec<_> = split
+        .open_groups()
+        .map(|group| (group.name.as_str(), group.share, is_baseline(split, group)))
+        .collect();
     groups.sort_unstable();
     groups
 }

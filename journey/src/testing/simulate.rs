@@ -333,8 +333,11 @@ impl<'w> Simulation<'w> {
 
     /// The executions of one customer, ended ones too.
     pub fn executions_of(&self, customer: &Identifier) -> impl Iterator<Item = &Execution> {
-        let records = self.customer(customer).into_iter().flat_map(Customer::owned);
-        records.filter_map(|key| self.customers.get(key)).flat_map(SimulatedCustomer::all)
+        self.customer(customer)
+            .into_iter()
+            .flat_map(Customer::owned)
+            .filter_map(|key| self.customers.get(key))
+            .flat_map(SimulatedCustomer::all)
     }
 
     /// Every action so far, in order of creation.

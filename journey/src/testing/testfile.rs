@@ -222,8 +222,9 @@ impl<'c> TestRun<'c> {
             simulation.link_identifiers(settings.clone());
         }
         for audience in &setting.audiences {
-            let put = simulation.put_audience(Arc::clone(audience));
-            put.map_err(|why| here(format!("`audiences`: {why}")))?;
+            simulation
+                .put_audience(Arc::clone(audience))
+                .map_err(|why| here(format!("`audiences`: {why}")))?;
         }
         if let Some(policy) = setting.contact_policy(&test.value) {
             simulation.use_outbox(policy);
@@ -233,8 +234,9 @@ impl<'c> TestRun<'c> {
             simulation.keep_timelines();
         }
         for (split, group) in &test.value.groups {
-            let chosen = simulation.choose_group(&compiled.name, split, group);
-            chosen.map_err(|why| here(format!("`groups`: {why}")))?;
+            simulation
+                .choose_group(&compiled.name, split, group)
+                .map_err(|why| here(format!("`groups`: {why}")))?;
         }
         let noted = Rc::new(RefCell::new(Noted::default()));
         let notes = Rc::clone(&noted);
@@ -453,8 +455,7 @@ impl<'c> TestRun<'c> {
             None => Vec::new(),
         };
         let sent = if named.is_empty() { &self.identifiers } else { &named };
-        let key = self.simulation.key_for(sent)?;
-        key.ok_or_else(|| "`customer` is empty".to_owned())
+        self.simulation.key_for(sent)?.ok_or_else(|| "`customer` is empty".to_owned())
     }
 
     /// The execution that a step checks: the newest that its signal concerned, or else the newest overall. If the step names

@@ -69,8 +69,8 @@ fn compare(run: &Run) -> Checked {
             *members.entry(name.to_owned()).or_default() += 1;
         }
     }
-    let counts = run.simulation.member_counts().into_iter();
-    let counts: BTreeMap<String, u64> = counts.filter(|(_, count)| *count > 0).collect();
+    let counts: BTreeMap<String, u64> =
+        run.simulation.member_counts().into_iter().filter(|(_, count)| *count > 0).collect();
     if counts != members {
         return Err(format!("the members are {members:?}, the counts {counts:?}"));
     }
@@ -282,8 +282,10 @@ fn no_ceiling_is_exceeded_and_no_date_fires_twice() {
                 let customer = Run::number_of(customer);
                 if let Some(date) = signal.data.get("date") {
                     let month = date.to_text()[..7].to_owned();
-                    let mut records = run.people[customer].others.iter();
-                    let has_fired = records.any(|r| months.contains(&(*r, month.clone())));
+                    let has_fired = run.people[customer]
+                        .others
+                        .iter()
+                        .any(|r| months.contains(&(*r, month.clone())));
                     if has_fired || !months.insert((customer, month.clone())) {
                         return Err(format!("customer {customer} had two dates in {month}"));
                     }

@@ -27,10 +27,11 @@ fn an_import_affects_a_live_run_only_when_it_is_woken() {
             scenario
         },
         |scenario| {
-            let mut steps = scenario.steps.iter().enumerate();
-            let Some((index, mut import)) = steps.find_map(|(index, step)| {
-                matches!(step.what, Operation::History(..)).then(|| (index, step.clone()))
-            }) else {
+            let Some((index, mut import)) =
+                scenario.steps.iter().enumerate().find_map(|(index, step)| {
+                    matches!(step.what, Operation::History(..)).then(|| (index, step.clone()))
+                })
+            else {
                 return Ok(false);
             };
             let mut world = World::new(scenario).take(&scenario.steps[..index]);

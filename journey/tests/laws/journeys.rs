@@ -188,8 +188,7 @@ impl Disguise {
 
 /// Replaces `s0`, `s1` and so on, which occur only as the names of stages.
 pub fn rename(text: &str, names: &[&str]) -> String {
-    let names = names.iter().enumerate();
-    names.fold(text.to_owned(), |text, (number, name)| {
+    names.iter().enumerate().fold(text.to_owned(), |text, (number, name)| {
         text.replace(&Disguise::default().name(number), name)
     })
 }
@@ -323,7 +322,10 @@ impl Generator<'_> {
             "when: action.check.status == 'done'",
         ];
         let customer = ["when: customer.plan == 'pro'", "when: customer.plan == 'free'"];
-        let state = state.into_iter().filter(|_| self.allowed.state);
-        state.chain(customer.into_iter().filter(|_| self.allowed.customer)).collect()
+        state
+            .into_iter()
+            .filter(|_| self.allowed.state)
+            .chain(customer.into_iter().filter(|_| self.allowed.customer))
+            .collect()
     }
 }

@@ -43,8 +43,7 @@ fn level_8_stores_no_event_of_level_9() {
             let mut world = World::new(scenario);
             world.simulation.set_level(level);
             let log = world.take(&scenario.steps).finish().log.take();
-            let mut events = log.events.into_iter().map(|(_, event)| event.what);
-            events.find(needs_level_9)
+            log.events.into_iter().map(|(_, event)| event.what).find(needs_level_9)
         };
         match new_event(8) {
             Some(event) => Err(format!("{event:?}")),

@@ -28,8 +28,8 @@ type Checked = Result<bool, String>;
 fn seeds() -> std::ops::Range<u64> {
     let range = std::env::var("SOJOURN_SEEDS").unwrap_or_else(|_| "1..201".to_owned());
     let ends = range.split_once("..");
-    let seeds = ends.and_then(|(from, to)| Some(from.parse::<u64>().ok()?..to.parse().ok()?));
-    seeds.expect("SOJOURN_SEEDS is a range such as 1..20001")
+    ends.and_then(|(from, to)| Some(from.parse::<u64>().ok()?..to.parse().ok()?))
+        .expect("SOJOURN_SEEDS is a range such as 1..20001")
 }
 
 /// Checks a property on one generated scenario per seed.

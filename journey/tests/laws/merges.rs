@@ -142,8 +142,11 @@ fn an_earlier_purchase_does_not_disturb_a_later_one() {
 fn groups(scenario: &Scenario) -> Vec<(u64, u64)> {
     let world = World::run(scenario);
     let splits = world.log.borrow().tally.total(WORKSPACE, "j", 0).splits;
-    let groups = splits.values().flat_map(|split| split.groups.values());
-    groups.map(|group| (group.customers, group.goals)).collect()
+    splits
+        .values()
+        .flat_map(|split| split.groups.values())
+        .map(|group| (group.customers, group.goals))
+        .collect()
 }
 
 #[test]

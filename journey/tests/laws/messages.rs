@@ -23,15 +23,15 @@ fn no_message_is_sent_during_a_hold_or_twice_or_out_of_order() {
             let mut seen = BTreeSet::new();
             let mut latest = BTreeMap::new();
             for message in world.simulation.messages().iter().filter(|m| m.withdrawn.is_none()) {
-                let events = log
+                let mut holds = log
                     .events
                     .iter()
-                    .filter(|(key, e)| *key == message.execution && e.at <= message.at);
-                let mut holds = events.filter_map(|(_, event)| match event.what {
-                    EventKind::Held { .. } => Some(true),
-                    EventKind::Resumed { .. } | EventKind::Ended { .. } => Some(false),
-                    _ => None,
-                });
+                    .filter(|(key, e)| *key == message.execution && e.at <= message.at)
+                    .filter_map(|(_, event)| match event.what {
+                        EventKind::Held { .. } => Some(true),
+                        EventKind::Resumed { .. } | EventKind::Ended { .. } => Some(false),
+                        _ => None,
+                    });
                 let last = latest.entry(&message.execution).or_insert(0);
                 if holds.next_back() == Some(true) {
                     return Err(format!("sent during a hold: {message:?}"));

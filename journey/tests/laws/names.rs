@@ -17,8 +17,9 @@ const RESERVED: &str = "stage entry exit on_move variable facts history enter le
 
 /// Every key of the language, from its schema.
 fn keys() -> Vec<&'static str> {
-    let lines = include_str!("../../schema/journey.schema.json").lines();
-    let keys = lines.filter_map(|line| line.trim().strip_prefix('"')?.strip_suffix("\": {"));
+    let keys = include_str!("../../schema/journey.schema.json")
+        .lines()
+        .filter_map(|line| line.trim().strip_prefix('"')?.strip_suffix("\": {"));
     let is_name = |key: &&str| key.bytes().all(|b| b.is_ascii_lowercase() || b == b'_');
     Vec::from_iter(keys.filter(is_name).collect::<BTreeSet<_>>())
 }

@@ -237,8 +237,13 @@ impl<'s> World<'s> {
 
     /// The subjects of the messages created at or after `from`, sorted.
     pub fn created(&self, from: Time) -> Vec<String> {
-        let actions = self.simulation.actions().iter().filter(|a| a.at >= from);
-        let mut subjects: Vec<String> = actions.filter_map(|a| subject(&a.action)).collect();
+        let mut subjects: Vec<String> = self
+            .simulation
+            .actions()
+            .iter()
+            .filter(|a| a.at >= from)
+            .filter_map(|a| subject(&a.action))
+            .collect();
         subjects.sort();
         subjects
     }

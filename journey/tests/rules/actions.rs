@@ -329,8 +329,8 @@ stages:
     let events = enter(&compiled, 1, &customer, &start, None, 1, moment);
     let mut state = Execution::replay(&events).expect("a start");
     let decided = |state: &mut Execution, when: &str, input: Input<'_>| {
-        let events = decide(&compiled, state, &customer, input, Moment::now(at(when)));
-        let events = events.expect("no refusal");
+        let events =
+            decide(&compiled, state, &customer, input, Moment::now(at(when))).expect("no refusal");
         assert!(!events.is_empty(), "at {when}");
         events.iter().for_each(|e| evolve(state, e));
     };

@@ -113,8 +113,7 @@ fn merge(catalog: &OneJourney, into: Side, from: Side) -> (Customer, Vec<Arc<Exe
 }
 
 fn outcomes(executions: &[Arc<Execution>]) -> Vec<&str> {
-    let outcomes = executions.iter().map(|e| e.outcome.as_deref());
-    outcomes.map(|o| o.unwrap_or("active")).collect()
+    executions.iter().map(|e| e.outcome.as_deref()).map(|o| o.unwrap_or("active")).collect()
 }
 
 /// The number of the run that an entry at this time would start.

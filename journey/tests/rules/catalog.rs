@@ -207,8 +207,7 @@ fn the_record_forgets_the_runs_that_ended_first_and_gives_no_number_twice() {
     }
     assert_eq!((customer.runs.len(), customer.forgotten), (RUNS, 0));
     let has = |customer: &Customer, instance: &str| {
-        let mut runs = customer.runs.iter();
-        runs.any(|r| r.instance.as_deref() == Some(instance))
+        customer.runs.iter().any(|r| r.instance.as_deref() == Some(instance))
     };
     let last = (RUNS - 1).to_string();
     assert!(has(&customer, &last));

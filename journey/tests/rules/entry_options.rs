@@ -108,8 +108,12 @@ fn the_graph_and_the_publishing_preview_show_the_options() {
     assert!(edge.is_some_and(|edge| edge.contains("s1")), "{graph}");
 
     let described = |old, new| {
-        let found = changes(Some(old), new).journey.into_iter();
-        found.map(|change| change.text).collect::<Vec<_>>().join("\n")
+        changes(Some(old), new)
+            .journey
+            .into_iter()
+            .map(|change| change.text)
+            .collect::<Vec<_>>()
+            .join("\n")
     };
     let added = described(&plain, &capped);
     for part in ["starting in `registered`", "until 2026-03-01", "at most 500", "do not count"] {

@@ -12,9 +12,10 @@ const NAMES: [&str; 3] = ["a", "b", "c"];
 
 /// A journey whose split has these shares.
 fn journey(shares: &[u32]) -> Arc<Compiled> {
-    let groups = NAMES.iter().zip(shares);
-    let groups =
-        groups.map(|(name, share)| format!("{{ group: {name}, share: {share}, to: end }}"));
+    let groups = NAMES
+        .iter()
+        .zip(shares)
+        .map(|(name, share)| format!("{{ group: {name}, share: {share}, to: end }}"));
     compile(&format!(
         "journey: j
 entry: [{{ on: a.start }}]
@@ -27,8 +28,7 @@ stages:
 
 /// Builds a tally from each group's `(customers, goals)`.
 fn counts(groups: &[(u64, u64)]) -> SplitTally {
-    let named = NAMES.iter().zip(groups);
-    let groups = named.map(|(name, &(customers, goals))| {
+    let groups = NAMES.iter().zip(groups).map(|(name, &(customers, goals))| {
         (name.to_string(), GroupTally { customers, goals, targeted: customers })
     });
     SplitTally { groups: groups.collect(), merges_across: 0 }

@@ -36,8 +36,7 @@ tests:
 ";
     let compiled = crate::helper::compile(&journey(condition));
     let report = testfile::run(TEST, &compiled).expect("a test file");
-    let failures = report.tests.iter().flat_map(|test| &test.failures);
-    failures.map(ToString::to_string).collect()
+    report.tests.iter().flat_map(|test| &test.failures).map(ToString::to_string).collect()
 }
 
 fn assert_holds(condition: &str) {

@@ -255,11 +255,14 @@ stages:
     assert!(events.contains(&format!("skipped {oldest} by sojourn")), "{events}");
     assert_eq!(world.execution().failed.len(), most);
     assert!(world.execution().incident.is_some());
-    let reasons = world.events().into_iter().filter_map(|(_, e)| match e.what {
-        EventKind::Skipped { by, .. } => Some(by.reason),
-        _ => None,
-    });
-    let reasons: Vec<String> = reasons.collect();
+    let reasons: Vec<String> = world
+        .events()
+        .into_iter()
+        .filter_map(|(_, e)| match e.what {
+            EventKind::Skipped { by, .. } => Some(by.reason),
+            _ => None,
+        })
+        .collect();
     assert_eq!(reasons, ["at most 64 failed actions or 262144 bytes of them are kept"]);
 }
 

@@ -147,8 +147,11 @@ impl World {
 
     /// The body of every action so far, as JSON.
     pub fn bodies(&self) -> Vec<String> {
-        let actions = self.simulation.actions().iter();
-        actions.map(|made| String::from_utf8_lossy(&made.action.body).into_owned()).collect()
+        self.simulation
+            .actions()
+            .iter()
+            .map(|made| String::from_utf8_lossy(&made.action.body).into_owned())
+            .collect()
     }
 
     /// The most recently started execution, which commands apply to.

@@ -30,8 +30,7 @@ fn begun() -> World {
 }
 
 fn incident(world: &World) -> Option<&str> {
-    let incident = world.execution().incident.as_ref();
-    incident.map(|i| i.message.as_str())
+    world.execution().incident.as_ref().map(|i| i.message.as_str())
 }
 
 #[test]

@@ -34,8 +34,7 @@ fn audience(when: &str) -> Arc<Audience> {
 }
 
 fn put(world: &mut World, when: &str) {
-    let put = world.simulation.put_audience(audience(when));
-    put.expect("there is room");
+    world.simulation.put_audience(audience(when)).expect("there is room");
 }
 
 /// A simulation with the audience `a`, and a journey that listens to it.
@@ -71,8 +70,7 @@ fn import(world: &mut World, text: &str) {
 }
 
 fn merge(world: &mut World) {
-    let merged = world.simulation.merge(&device(), &key());
-    merged.expect("both exist");
+    world.simulation.merge(&device(), &key()).expect("both exist");
 }
 
 fn is_member(world: &World) -> bool {
@@ -90,12 +88,15 @@ fn check(world: &mut World, steps: &[(&str, &str, bool)]) {
 
 /// The notices so far, with their times since the start.
 fn notices(world: &World) -> Vec<String> {
-    let all = world.simulation.notices().iter();
-    all.filter_map(|notice| {
-        let word = if notice_of(&notice.signal.kind)?.1 { "joined" } else { "left" };
-        Some(format!("{word} {}", notice.at.since(Time(START))))
-    })
-    .collect()
+    world
+        .simulation
+        .notices()
+        .iter()
+        .filter_map(|notice| {
+            let word = if notice_of(&notice.signal.kind)?.1 { "joined" } else { "left" };
+            Some(format!("{word} {}", notice.at.since(Time(START))))
+        })
+        .collect()
 }
 
 fn customer(world: &World) -> &Customer {
@@ -110,8 +111,7 @@ fn cause(world: &World) -> Option<Cause> {
 fn verdict(world: &World) -> Verdict {
     let audiences = world.simulation.audiences();
     let now = world.simulation.clock();
-    let explained = audiences.explain("a", customer(world), now.expect("a time"));
-    explained.expect("the audience").verdict
+    audiences.explain("a", customer(world), now.expect("a time")).expect("the audience").verdict
 }
 
 /// Waits for any pending notices, and checks that none was sent.
@@ -266,8 +266,7 @@ fn a_record_that_the_sweep_reaches_late_is_evaluated_as_of_the_put() {
     let mut world = world(IS_PRO);
     world.step("0s", FREE);
     world.step("13d23h", "wait");
-    let saved = world.simulation.save_audience(audience(IS_DORMANT));
-    saved.expect("there is room");
+    world.simulation.save_audience(audience(IS_DORMANT)).expect("there is room");
     world.step("14d1h", "wait");
     world.simulation.sweep();
     check(&mut world, &[("14d1h", "wait", true)]);

@@ -138,8 +138,8 @@ impl Run {
         let versions = Versions { migration: &migration, old: &old, new: &new };
         let order = command(CommandKind::Migrate(Box::new(migration.clone())));
         let moment = Moment::now(self.now);
-        let events = migrate(versions, state, customer, &order, &filled, moment);
-        let events = events.map_err(|refusal| refusal.text)?;
+        let events = migrate(versions, state, customer, &order, &filled, moment)
+            .map_err(|refusal| refusal.text)?;
         let predicted = preview(versions, state, customer, &filled, moment);
         self.reported = self.decisions.len();
         self.apply(None, events);
@@ -170,13 +170,14 @@ impl Run {
 
     /// The events from the last migration on.
     pub fn events(&self) -> impl Iterator<Item = &Event> {
-        let decisions = self.decisions[self.reported..].iter();
-        decisions.flat_map(|(_, events)| events)
+        self.decisions[self.reported..].iter().flat_map(|(_, events)| events)
     }
 
     /// The hours since the start at which actions were created, from the last migration on.
     pub fn action_hours(&self) -> Vec<i64> {
-        let actions = self.events().filter(|e| matches!(e.what, EventKind::Action(_)));
-        actions.map(|e| (e.at.0 - START) / 3_600_000_000).collect()
+        self.events()
+            .filter(|e| matches!(e.what, EventKind::Action(_)))
+            .map(|e| (e.at.0 - START) / 3_600_000_000)
+            .collect()
     }
 }

@@ -46,15 +46,15 @@ fn steps() -> impl Strategy<Value = Vec<(u32, &'static str)>> {
 
 /// What the customer experiences: moves and actions, with their times.
 fn experience(run: &Run) -> Vec<String> {
-    let events = run.decisions.iter().flat_map(|(_, events)| events);
-    let experienced = events.filter_map(|event| match &event.what {
-        EventKind::Moved { to, .. } => Some(format!("{} {to}", event.at)),
-        EventKind::Action(action) => {
-            let body = String::from_utf8_lossy(&action.body);
-            Some(format!("{} {body}", event.at))
-        }
-        _ => None,
-    });
+    let experienced =
+        run.decisions.iter().flat_map(|(_, events)| events).filter_map(|event| match &event.what {
+            EventKind::Moved { to, .. } => Some(format!("{} {to}", event.at)),
+            EventKind::Action(action) => {
+                let body = String::from_utf8_lossy(&action.body);
+                Some(format!("{} {body}", event.at))
+            }
+            _ => None,
+        });
     // Timers that are due together may fire in another order.
     let mut all: Vec<String> = experienced.collect();
     all.sort();

@@ -34,8 +34,7 @@ fn parse(text: &str) -> Arc<Audience> {
 
 fn world(journeys: &[&str]) -> World {
     let mut world = World::new(journeys);
-    let put = world.simulation.put_audience(parse(PRO));
-    put.expect("room for an audience");
+    world.simulation.put_audience(parse(PRO)).expect("room for an audience");
     world
 }
 

@@ -376,8 +376,8 @@ stages:
                 world.step("4h", steps[1]);
                 world.simulation.activate("cart", false);
                 world.step("1d", "wait");
-                let messages = world.simulation.messages().iter();
-                let sent = messages.filter(|m| m.withdrawn.is_none()).count();
+                let sent =
+                    world.simulation.messages().iter().filter(|m| m.withdrawn.is_none()).count();
                 assert_eq!(sent, expected, "{journey}\n{before} {steps:?}");
             }
         }

@@ -243,8 +243,7 @@ fn stages_come_and_go_and_change_their_order() {
     let renamed = compile(&text.replace("nudged", "reminded"));
     let kinds = |name: &str| {
         let all = changes(Some(&old), &renamed);
-        let stage = all.stages.into_iter().find(|s| s.stage == name);
-        stage.expect("one of both texts").kind
+        all.stages.into_iter().find(|s| s.stage == name).expect("one of both texts").kind
     };
     assert_eq!(kinds("reminded"), Some(ChangeKind::Added));
     assert_eq!(kinds("nudged"), Some(ChangeKind::Removed));

@@ -35,8 +35,8 @@ fn world(steps: &[(&str, &str)]) -> World {
 }
 
 fn timers(execution: &Execution) -> Vec<String> {
-    let timers = execution.timers.iter();
-    let mut all: Vec<_> = timers.map(|t| format!("{} {} {}", t.place, t.due, t.waits)).collect();
+    let mut all: Vec<_> =
+        execution.timers.iter().map(|t| format!("{} {} {}", t.place, t.due, t.waits)).collect();
     all.sort();
     all
 }
@@ -119,8 +119,8 @@ stages:
             let signal = signal(&text, date, at("2d"));
             let moment = Moment::now(at("2d"));
             let input = Input::Signal(&signal);
-            let decided = decide_and_evolve(compiled, &repaired, customer, input, moment);
-            let (_, state) = decided.expect("no refusal");
+            let (_, state) = decide_and_evolve(compiled, &repaired, customer, input, moment)
+                .expect("no refusal");
             let due: Vec<_> = state.timers.iter().map(|timer| timer.due).collect();
             assert_eq!(due, expected, "{journey}");
         }

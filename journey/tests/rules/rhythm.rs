@@ -101,8 +101,8 @@ fn a_calendar_repeat_counts_from_the_start_of_the_visit() {
         world.simulation.signal(&signal("a.start", "s", begin));
         let last = times.last().expect("times");
         world.simulation.advance(Time::parse(last).expect("a time"));
-        let made = world.simulation.actions().iter();
-        let found: Vec<String> = made.map(|m| m.at.to_string()).collect();
+        let found: Vec<String> =
+            world.simulation.actions().iter().map(|m| m.at.to_string()).collect();
         assert_eq!(found, times, "every {every} from {begin}");
     }
 }

@@ -72,7 +72,7 @@ fn alert_rules(state: &CatalogState, space: &str) -> usize {
 
 /// The most signal types in any of the node's shards.
 fn traced_types(node: &ClusterContext) -> usize {
-    let shards = node.shards.all().into_iter();
-    let counts = shards.map(|shard| shard.context.state.lock().traces.types().len());
+    let counts =
+        node.shards.all().into_iter().map(|shard| shard.context.state.lock().traces.types().len());
     counts.max().unwrap_or(0)
 }

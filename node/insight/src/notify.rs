@@ -52,8 +52,9 @@ pub async fn email(
         ..Default::default()
     };
     let sending = Box::pin(notice::send(&relay, workspace, id, email));
-    let sent = tokio::time::timeout(EMAIL_TIMEOUT, sending).await;
-    sent.map_err(|_| format!("the email relay did not respond within {EMAIL_TIMEOUT:?}"))?
+    tokio::time::timeout(EMAIL_TIMEOUT, sending)
+        .await
+        .map_err(|_| format!("the email relay did not respond within {EMAIL_TIMEOUT:?}"))?
 }
 
 /// Sends a request to one of the workspace's endpoints.
@@ -67,8 +68,10 @@ pub async fn endpoint(
     notice: &Notice,
 ) -> Result<(), NoticeError> {
     let view = api.catalog.newest();
-    let endpoint = view.workspace(workspace).and_then(|w| w.endpoints.get(name));
-    let endpoint = endpoint.ok_or_else(|| no_endpoint(name))?;
+    let endpoint = view
+        .workspace(workspace)
+        .and_then(|w| w.endpoints.get(name))
+        .ok_or_else(|| no_endpoint(name))?;
     let sender = api.endpoints.sender(workspace, endpoint);
     if api.actions.is_sandbox(workspace) {
         let request = v1::CapturedRequest {

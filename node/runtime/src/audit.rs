@@ -153,8 +153,10 @@ impl AuditedCall {
         }
         let operation = operation(api, &call.caller, path, workspace);
         let from_client = !call.forwarded;
-        let recording = operation.as_ref().filter(|_| from_client);
-        let recording = recording.and_then(|operation| Recording::of(api, rule, &operation.row));
+        let recording = operation
+            .as_ref()
+            .filter(|_| from_client)
+            .and_then(|operation| Recording::of(api, rule, &operation.row));
         AuditedCall {
             operation,
             path,

@@ -79,8 +79,10 @@ impl NodeInfo {
             None if local.ip().is_unspecified() => format!("{host}:{}", local.port()),
             None => local.to_string(),
         };
-        let peer = ports.peer.local_addr();
-        let peer = peer.map_err(|e| NodeError::Other(format!("a listener has no address: {e}")))?;
+        let peer = ports
+            .peer
+            .local_addr()
+            .map_err(|e| NodeError::Other(format!("a listener has no address: {e}")))?;
         Ok(NodeInfo {
             name: config.cluster.name.clone().unwrap_or(host.clone()),
             zone: config.cluster.zone.clone(),

@@ -28,8 +28,7 @@ pub async fn cluster_key(api: &ApiContext, call: &CallContext) -> Result<(), Sta
         let missing = state.hooks.key().is_none();
         Ok(missing.then(|| Change::Key(key.to_vec().into())))
     };
-    let created = api.catalog.change_unviewed("sojourn", call.left(), create);
-    created.await.map_err(errors::not_changed)
+    api.catalog.change_unviewed("sojourn", call.left(), create).await.map_err(errors::not_changed)
 }
 
 /// Creates the key ahead of its first use, as soon as the feature level allows.

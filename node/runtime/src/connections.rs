@@ -105,8 +105,10 @@ fn evict_quietest(open: &mut HashMap<u64, Arc<Activity>>) {
     // A few silent connections are just new. Many are a leak, and go before any that is in use.
     let silent = open.values().filter(|one| !has_spoken(one)).count();
     let is_leak = silent > open.len() / 4;
-    let candidates = open.iter().filter(|(_, one)| !(is_leak && has_spoken(one)));
-    let quietest = candidates.min_by_key(|(_, one)| one.last.load(Ordering::Relaxed));
+    let quietest = open
+        .iter()
+        .filter(|(_, one)| !(is_leak && has_spoken(one)))
+        .min_by_key(|(_, one)| one.last.load(Ordering::Relaxed));
     let id = quietest.map(|(id, _)| *id);
     if let Some(activity) = id.and_then(|id| open.remove(&id)) {
         activity.evicted.store(true, Ordering::Release);

@@ -151,15 +151,17 @@ impl ApiContext {
             }
             return self.router.submit(&self.queue, (customer, input), responder, call.until);
         }
-        let submitted = submit_here(&self.shards, &self.disk_full, customer, input, responder);
-        submitted.map_err(|undelivered| match undelivered.reply {
-            Reply::NotOwner => {
-                let elsewhere = self.owners.not_owner(self.shards.of(undelivered.customer.hash));
-                let reply = Reply::Error(errors::item_error(&elsewhere));
-                Undelivered { reply, ..undelivered }
-            }
-            _ => undelivered,
-        })
+        submit_here(&self.shards, &self.disk_full, customer, input, responder).map_err(
+            |undelivered| match undelivered.reply {
+                Reply::NotOwner => {
+                    let elsewhere =
+                        self.owners.not_owner(self.shards.of(undelivered.customer.hash));
+                    let reply = Reply::Error(errors::item_error(&elsewhere));
+                    Undelivered { reply, ..undelivered }
+                }
+                _ => undelivered,
+            },
+        )
     }
 
     /// Sends a signal and waits for the answer.

@@ -87,8 +87,9 @@ where
     let path = R::PATH;
     let encode = &|| R::encode_request(request);
     let handler = || erase(handler());
-    let response = gated_at_catalog_owner(api, call, needs, Outgoing { path, encode }, &handler);
-    response.await?.into_typed::<R>()
+    gated_at_catalog_owner(api, call, needs, Outgoing { path, encode }, &handler)
+        .await?
+        .into_typed::<R>()
 }
 
 fn gated_at_catalog_owner<'a, 'h: 'a>(
@@ -106,8 +107,7 @@ fn gated_at_catalog_owner<'a, 'h: 'a>(
                 Err(status) => Box::pin(std::future::ready(Err(status))),
             }
         };
-        let response = api.owners.boxed_at_catalog_owner(call, request, &here);
-        response.await.or_else(|status| {
+        api.owners.boxed_at_catalog_owner(call, request, &here).await.or_else(|status| {
             // An owner that has not been upgraded does not know the RPC at all.
             if status.code() == Code::Unimplemented {
                 require()?;

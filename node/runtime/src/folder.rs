@@ -89,8 +89,7 @@ impl NewFolder {
         let fail = |why: String| fail(&self.dir, why);
         let path = self.dir.join("join-token");
         if !path.exists() {
-            let written = write_durably(&self.dir, "join-token", &uuid());
-            written.map_err(|e| fail(cannot_write(&e)))?;
+            write_durably(&self.dir, "join-token", &uuid()).map_err(|e| fail(cannot_write(&e)))?;
         }
         let text = read_text(&path).map_err(fail)?;
         let token = hex::decode(&text).ok().filter(|token| token.len() == 16);
@@ -103,8 +102,8 @@ impl NewFolder {
 
     /// Replaces the join token, so that the cluster assigns another ID.
     pub(crate) fn renew_join_token(&self) -> Result<Vec<u8>, FolderError> {
-        let written = write_durably(&self.dir, "join-token", &uuid());
-        written.map_err(|e| fail(&self.dir, cannot_write(&e)))?;
+        write_durably(&self.dir, "join-token", &uuid())
+            .map_err(|e| fail(&self.dir, cannot_write(&e)))?;
         self.join_token()
     }
 
@@ -153,8 +152,7 @@ impl Folder {
         if self.had_log() {
             return Ok(());
         }
-        let written = write_durably(&self.dir, LOG_BEGUN, FORMAT);
-        written.map_err(|e| self.not_written(&e))
+        write_durably(&self.dir, LOG_BEGUN, FORMAT).map_err(|e| self.not_written(&e))
     }
 
     /// Explains a failure to write one of the folder's files.

@@ -122,9 +122,11 @@ impl JobMonitor {
         self.states.lock().entry(name).or_default().running = true;
         let payload = AssertUnwindSafe(run).catch_unwind().await.err();
         let message: Option<String> = payload.map(|payload| {
-            let literal = payload.downcast_ref::<&str>().copied();
-            let text = literal.or_else(|| payload.downcast_ref::<String>().map(String::as_str));
-            let text = text.unwrap_or("no message");
+            let text = payload
+                .downcast_ref::<&str>()
+                .copied()
+                .or_else(|| payload.downcast_ref::<String>().map(String::as_str))
+                .unwrap_or("no message");
             text.chars().take(MESSAGE_CHARS).collect()
         });
         let mut states = self.states.lock();

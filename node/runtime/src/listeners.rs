@@ -99,8 +99,10 @@ impl Listeners {
         let peer_ca = listen.peer_tls.as_ref().map(|tls| tls.ca.clone());
         let open = |key: &str, files: &Option<ClientTls>| {
             let files = files.clone();
-            let opened = files.map(|files| ServerKeys::open(files, peer_ca.clone()));
-            opened.transpose().map_err(|why| NodeError::Usage(format!("listen.{key}: {why}")))
+            files
+                .map(|files| ServerKeys::open(files, peer_ca.clone()))
+                .transpose()
+                .map_err(|why| NodeError::Usage(format!("listen.{key}: {why}")))
         };
         let keys = open("tls", &listen.tls)?;
         let public_keys = open("public_tls", &listen.public_tls)?;
@@ -141,8 +143,7 @@ impl Listeners {
 
     /// Returns the DNS names in the node's certificates.
     pub fn certificate_names(&self) -> Vec<String> {
-        let names = self.keys.iter().flat_map(ServerKeys::names);
-        names.filter(|name| !name.contains(':')).collect()
+        self.keys.iter().flat_map(ServerKeys::names).filter(|name| !name.contains(':')).collect()
     }
 
     /// Combines the state of these certificates with that of the peer port. Returns `None` if no port uses TLS.

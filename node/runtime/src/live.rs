@@ -51,8 +51,7 @@ pub async fn lagging(api: &ApiContext, position: u64, until: Instant) -> Vec<v1:
         let pause = until.min(Instant::now() + AGAIN);
         drop(tokio::time::timeout_at(pause, version.changed()).await);
     }
-    let left = lagging.into_iter().map(|(shard, why)| v1::ShardLag { shard: shard.into(), why });
-    left.collect()
+    lagging.into_iter().map(|(shard, why)| v1::ShardLag { shard: shard.into(), why }).collect()
 }
 
 /// A shard, and why it lags, if it does.

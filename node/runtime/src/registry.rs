@@ -143,8 +143,7 @@ impl<'a> Registry<'a> {
 
     /// The gRPC path and access rule of every public RPC.
     pub fn rules(&self) -> Vec<(&'static str, Rule)> {
-        let specs = self.rows.iter().map(|row| row.spec);
-        specs.map(|spec| (spec.path, spec.rule)).collect()
+        self.rows.iter().map(|row| row.spec).map(|spec| (spec.path, spec.rule)).collect()
     }
 
     /// The public RPCs that no feature has added.

@@ -50,8 +50,7 @@ pub fn authorize(
         }
         return api.require(Feature::StoredSecrets);
     }
-    let home = api.secrets_dir.as_ref().zip(workspace);
-    let home = home.map(|(dir, workspace)| dir.join(workspace));
+    let home = api.secrets_dir.as_ref().zip(workspace).map(|(dir, workspace)| dir.join(workspace));
     if let Some(home) = home.as_ref().filter(|_| !file.is_empty()) {
         // Joining leaves an absolute path as it is.
         let path = home.join(file.as_str());

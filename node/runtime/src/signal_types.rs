@@ -104,8 +104,9 @@ impl SignalTypes {
 
     /// Entries that were last seen before this time are past the retention period.
     fn cutoff(&self) -> i64 {
-        let known = clock::confirmed().zip(self.retention);
-        known.map_or(i64::MIN, |(now, span)| now.0.saturating_sub(span.0))
+        clock::confirmed()
+            .zip(self.retention)
+            .map_or(i64::MIN, |(now, span)| now.0.saturating_sub(span.0))
     }
 
     /// The workspaces that have received signals.
@@ -152,8 +153,11 @@ impl SignalTypes {
         let listed = self.types(space);
         let paths = |fields: Vec<v1::SignalField>| fields.into_iter().map(|field| field.path);
         let texts = |fields: &[v1::SignalField]| {
-            let texts = fields.iter().filter(|field| field.kind == "text");
-            texts.map(|field| field.path.clone()).collect()
+            fields
+                .iter()
+                .filter(|field| field.kind == "text")
+                .map(|field| field.path.clone())
+                .collect()
         };
         let customer = Fields {
             texts: texts(&listed.attributes),
@@ -182,9 +186,14 @@ impl SignalTypes {
     /// Drops the data fields and attributes whose names identify an erased customer.
     pub fn forget_fields(&self, space: &str, is_theirs: impl Fn(&v1::SignalField) -> bool) {
         // Signals wait for the lock, so the matching runs on a copy.
-        let types = self.types(space).types.into_iter();
-        let fields = types.flat_map(|seen| seen.data.into_iter().chain(seen.attributes));
-        let paths: BTreeSet<String> = fields.filter(is_theirs).map(|field| field.path).collect();
+        let paths: BTreeSet<String> = self
+            .types(space)
+            .types
+            .into_iter()
+            .flat_map(|seen| seen.data.into_iter().chain(seen.attributes))
+            .filter(is_theirs)
+            .map(|field| field.path)
+            .collect();
         if !paths.is_empty() {
             self.store.lock().remove_fields(space, &paths);
         }

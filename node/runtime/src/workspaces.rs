@@ -21,8 +21,12 @@ use tonic::{Code, Status};
 
 /// Every workspace that the catalog names or that has received signals, including deleted ones.
 pub fn names(api: &ApiContext, state: &CatalogState) -> BTreeSet<String> {
-    let defined = state.workspace_names().into_iter().map(str::to_owned);
-    defined.chain(api.shards.signal_types.workspaces()).collect()
+    state
+        .workspace_names()
+        .into_iter()
+        .map(str::to_owned)
+        .chain(api.shards.signal_types.workspaces())
+        .collect()
 }
 
 /// Whether a workspace has been created, explicitly or by using its name.
@@ -123,8 +127,7 @@ pub fn admit(
     let Some(allowance) = allowance.filter(|a| a.quotas.signals_per_second > 0) else {
         return Ok(());
     };
-    let admitted = allowance.admit_signals(count, clock::wall());
-    admitted.map_err(|wait| Reply::Overloaded {
+    allowance.admit_signals(count, clock::wall()).map_err(|wait| Reply::Overloaded {
         cause: "overloaded_workspace",
         retry_after: wait + Duration::from_millis(1),
     })
@@ -158,8 +161,10 @@ pub(crate) fn check_people_quota(
     state: &CatalogState,
     change: &AccessChange,
 ) -> Result<(), Status> {
-    let grants = change.put_principals.iter().flat_map(|one| &one.grants);
-    let limited: BTreeSet<(&str, u64)> = grants
+    let limited: BTreeSet<(&str, u64)> = change
+        .put_principals
+        .iter()
+        .flat_map(|one| &one.grants)
         .map(|grant| grant.workspace.as_str())
         .map(|workspace| (workspace, usage::quotas(state, workspace).people))
         .filter(|(_, limit)| *limit > 0)

@@ -405,8 +405,7 @@ fn report_consent(until: i64, gaps: &[String]) -> Option<String> {
 
 fn summary(manifest: &Manifest) -> Value {
     let (all, added) = manifest.bytes();
-    let shards = manifest.shards.iter().enumerate();
-    let shards = shards.map(
+    let shards = manifest.shards.iter().enumerate().map(
         |(shard, group)| json!({ "shard": shard, "position": group.position, "hash": group.hash }),
     );
     json!({

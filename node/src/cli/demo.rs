@@ -52,8 +52,9 @@ pub async fn demo(args: DemoArgs) -> ServerExit {
     let has_relay = config.email.relay.is_some();
     let loading = async {
         let client = client(&server).await?.with_deadline(DEADLINE);
-        let loaded = Box::pin(load(client, args.customers as usize, has_relay)).await;
-        loaded.map_err(|error| error.to_string())
+        Box::pin(load(client, args.customers as usize, has_relay))
+            .await
+            .map_err(|error| error.to_string())
     };
     let loaded = tokio::select! {
         loaded = loading => loaded,
@@ -144,8 +145,12 @@ async fn print_summary(client: &Client) -> Result<u64, Error> {
     let mut entries = 0;
     for journey in client.journeys().await? {
         let report = client.report(&journey.name, None).await?;
-        let conversions = report.outcomes.iter().filter(|o| o.outcome == "converted");
-        let converted: u64 = conversions.map(|outcome| outcome.count).sum();
+        let converted: u64 = report
+            .outcomes
+            .iter()
+            .filter(|o| o.outcome == "converted")
+            .map(|outcome| outcome.count)
+            .sum();
         let entered = report.started;
         let rate = match (100 * converted + entered / 2).checked_div(entered) {
             Some(percent) => format!("{percent} % ({converted} of {entered})"),

@@ -128,8 +128,7 @@ fn list<'a>(arguments: impl Iterator<Item = &'a Arg>) -> String {
 
 /// Formats one argument as a list item, with its default, environment variable and possible values.
 fn item(arg: &Arg) -> String {
-    let help = arg.get_long_help().or(arg.get_help());
-    let help = help.map(ToString::to_string).unwrap_or_default();
+    let help = arg.get_long_help().or(arg.get_help()).map(ToString::to_string).unwrap_or_default();
     // The first paragraph is a summary, which has no full stop.
     let help = match help.split_once("\n\n") {
         Some((summary, rest)) => {
@@ -149,8 +148,8 @@ fn item(arg: &Arg) -> String {
         let _ = write!(item, " Default{}", sentence(described));
     }
     let takes_value = arg.get_action().takes_values();
-    let defaults = arg.get_default_values().iter();
-    let defaults: Vec<_> = defaults.map(|value| value.to_string_lossy()).collect();
+    let defaults: Vec<_> =
+        arg.get_default_values().iter().map(|value| value.to_string_lossy()).collect();
     if takes_value && !defaults.is_empty() && !arg.is_hide_default_value_set() {
         let _ = write!(item, " Default: `{}`.", defaults.join(","));
     }

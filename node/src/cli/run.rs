@@ -110,8 +110,8 @@ fn exit_if_disk_stalls(node: &Node, config: &Config) {
 fn check_listeners(config: &Config) -> Result<(), NodeError> {
     sojourn_node_runtime::bootstrap::seeds(config)?;
     Listeners::load(config)?;
-    let warnings = rules::check(config, rules::is_known_guarded(config));
-    let mut warnings = warnings.map_err(NodeError::Usage)?;
+    let mut warnings =
+        rules::check(config, rules::is_known_guarded(config)).map_err(NodeError::Usage)?;
     warnings.extend(rules::check_console_url(config).map_err(NodeError::Usage)?);
     for warning in warnings {
         eprintln!("warning: {warning}");
@@ -309,8 +309,7 @@ async fn publish(server: &str, file: &Path) -> Result<(), String> {
 /// A client, through the public API.
 pub(super) async fn client(server: &str) -> Result<Client, String> {
     // A token in the environment belongs to another cluster, and this one would reject it.
-    let client = Client::builder(server).no_token().connect().await;
-    client.map_err(|e| e.to_string())
+    Client::builder(server).no_token().connect().await.map_err(|e| e.to_string())
 }
 
 /// Starts a node, or says why not.

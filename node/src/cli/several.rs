@@ -121,15 +121,15 @@ fn spawn(config: &Config, number: u16, join: Option<&str>) -> Result<Process, St
     }
     // Only this process gets Ctrl-C, so that it can stop the nodes in order.
     command.process_group(0);
-    let spawned = command
+    let mut child = command
         // The nodes stop when their stdin closes, however this process ends.
         .arg("--end-with-stdin")
         .stdin(Stdio::piped())
         .stdout(Stdio::null())
         .stderr(Stdio::piped())
         .kill_on_drop(true)
-        .spawn();
-    let mut child = spawned.map_err(|e| format!("node {number} cannot be started: {e}"))?;
+        .spawn()
+        .map_err(|e| format!("node {number} cannot be started: {e}"))?;
     let (sender, addresses) = watch::channel(Addresses::default());
     if let Some(errors) = child.stderr.take() {
         tokio::spawn(async move {

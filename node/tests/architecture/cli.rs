@@ -9,8 +9,7 @@ type Imports = BTreeMap<String, BTreeSet<String>>;
 /// The first segment of each path that starts with `root`, including those in a group such as `{a, b::{c, d}}`.
 fn names_after(root: &str, code: &str) -> Vec<String> {
     let word = |text: &str| -> String {
-        let letters = text.trim_start().chars();
-        letters.take_while(|c| c.is_alphanumeric() || *c == '_').collect()
+        text.trim_start().chars().take_while(|c| c.is_alphanumeric() || *c == '_').collect()
     };
     let mut names = Vec::new();
     for path in code.split(root).skip(1) {
@@ -87,8 +86,10 @@ fn the_output_helpers_import_no_command() {
         "value",
     ];
     for helper in helpers {
-        let mut modules = imports[helper].iter().filter(|name| imports.contains_key(*name));
-        let command = modules.find(|name| !helpers.contains(&name.as_str()));
+        let command = imports[helper]
+            .iter()
+            .filter(|name| imports.contains_key(*name))
+            .find(|name| !helpers.contains(&name.as_str()));
         assert_eq!(command, None, "imported by `{helper}`");
     }
 }

@@ -81,8 +81,7 @@ struct Dependency {
 /// Runs Cargo on the workspace and returns its output.
 fn cargo(arguments: &[&str]) -> String {
     let mut cargo = Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
-    let output = cargo.current_dir(root()).args(arguments).output();
-    let output = output.expect("cargo can be started");
+    let output = cargo.current_dir(root()).args(arguments).output().expect("cargo can be started");
     assert!(output.status.success(), "{output:?}");
     String::from_utf8_lossy(&output.stdout).into_owned()
 }
@@ -93,8 +92,7 @@ fn metadata() -> Metadata {
 }
 
 fn packages(metadata: &Metadata) -> BTreeMap<&str, &Package> {
-    let packages = metadata.packages.iter();
-    packages.map(|p| (p.name.as_str(), p)).collect()
+    metadata.packages.iter().map(|p| (p.name.as_str(), p)).collect()
 }
 
 /// The dependencies that are not allowed, as `from -> to`.
@@ -130,8 +128,7 @@ fn the_tests_reuse_the_build_of_the_demo() {
     let demo = tree("normal,build");
     let tests = tree("normal,build,dev");
     let lines = |tree: &str| -> BTreeSet<String> {
-        let lines = tree.lines().map(|line| line.trim_end_matches(" (*)"));
-        lines.map(str::to_owned).collect()
+        tree.lines().map(|line| line.trim_end_matches(" (*)")).map(str::to_owned).collect()
     };
     let demo = lines(&demo);
     let tests = lines(&tests);

@@ -49,9 +49,10 @@ fn every_package_has_access_control_and_the_default_ports() {
 fn the_unit_waits_for_a_clean_stop_and_does_not_restart_in_vain() {
     let unit = read("packaging/systemd/sojourn.service");
     let setting = |key: &str| {
-        let mut lines = unit.lines();
-        let value = lines.find_map(|line| line.strip_prefix(key)?.strip_prefix('='));
-        value.expect("the setting").to_owned()
+        unit.lines()
+            .find_map(|line| line.strip_prefix(key)?.strip_prefix('='))
+            .expect("the setting")
+            .to_owned()
     };
     let config = config("debian");
     let timeout = setting("TimeoutStopSec").parse().expect("seconds");

@@ -27,8 +27,9 @@ fn message(lines: &mut BTreeSet<String>, within: &str, message: &DescriptorProto
     for field in &message.field {
         let kind = match field.type_name() {
             "" => {
-                let scalar = Type::try_from(field.r#type.unwrap_or_default());
-                let scalar = scalar.expect("a type that prost knows").as_str_name();
+                let scalar = Type::try_from(field.r#type.unwrap_or_default())
+                    .expect("a type that prost knows")
+                    .as_str_name();
                 scalar.trim_start_matches("TYPE_").to_lowercase()
             }
             named => named.trim_start_matches('.').to_owned(),
@@ -133,9 +134,11 @@ fn the_released_commands_and_flags_are_still_there() {
 /// Adds a line with the flags of a command and of each of its subcommands.
 fn commands(lines: &mut BTreeSet<String>, within: &str, command: &clap::Command) {
     let name = format!("{within}{} ", command.get_name());
-    let flags = command.get_arguments().filter(|a| !a.is_hide_set());
-    let flags = flags.filter_map(|a| a.get_long());
-    let flags = flags.filter(|flag| !matches!(*flag, "help" | "version"));
+    let flags = command
+        .get_arguments()
+        .filter(|a| !a.is_hide_set())
+        .filter_map(|a| a.get_long())
+        .filter(|flag| !matches!(*flag, "help" | "version"));
     let flags = BTreeSet::from_iter(flags.map(|flag| format!("--{flag}")));
     lines.insert(format!("{name}{}", Vec::from_iter(flags).join(" ")));
     for inner in command.get_subcommands() {
@@ -170,8 +173,8 @@ fn a_released_configuration_is_still_read() {
     let file = folder.path().join("sojourn.toml");
     for (release, _) in RELEASES {
         std::fs::write(&file, released(release, "config.toml")).expect("it can be written");
-        let config = sojourn_node::config::Config::load(Some(&file), &Default::default());
-        let config = config.unwrap_or_else(|e| panic!("{release}: {e}"));
+        let config = sojourn_node::config::Config::load(Some(&file), &Default::default())
+            .unwrap_or_else(|e| panic!("{release}: {e}"));
         assert_eq!(config.cluster.replace_after_seconds, 300);
     }
 }

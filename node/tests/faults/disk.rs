@@ -22,8 +22,11 @@ pub struct Mounted {
 
 fn run(arguments: &[&str], path: &Path) -> Result<(), String> {
     let (program, rest) = arguments.split_first().expect("a program");
-    let done = Command::new(program).args(rest).arg(path).output();
-    let done = done.map_err(|e| format!("{program}: {e}"))?;
+    let done = Command::new(program)
+        .args(rest)
+        .arg(path)
+        .output()
+        .map_err(|e| format!("{program}: {e}"))?;
     if done.status.success() {
         return Ok(());
     }

@@ -36,8 +36,7 @@ async fn what_came_before_an_execution_is_known_after_a_kill() {
     let strict =
         PARCEL.replace("parcel\nlookback: 10m", "strict").replace("stage: packed", "stage: waits");
     for journey in [PARCEL, &strict] {
-        let published = server.client.publish(journey, "test").await;
-        published.expect("publishes");
+        server.client.publish(journey, "test").await.expect("publishes");
     }
     let booked = serde_json::json!({ "state": "booked" });
     let nothing = serde_json::json!({});
@@ -66,8 +65,7 @@ async fn only_what_did_nothing_at_all_is_listed_where_that_is_asked_for() {
         let journey = format!(
             "journey: {name}\nentry: [{{ on: till.opened }}]\nstages:\n  - stage: open\n    transitions: [{{ to: done, on: {on}, where: signal.data.n > 1 }}]\n  - {{ stage: done, end: done }}\n"
         );
-        let published = server.client.publish(&journey, "test").await;
-        published.expect("publishes");
+        server.client.publish(&journey, "test").await.expect("publishes");
     }
     let mut number = 0;
     for (kind, n) in [("till.opened", 0), ("till.waved", 0), ("till.closed", 1), ("till.paid", 2)] {
@@ -81,8 +79,12 @@ async fn only_what_did_nothing_at_all_is_listed_where_that_is_asked_for() {
     }
     let filter = UnmatchedFilter::default();
     let types = |page: sojourn_client::wire::ListUnmatchedResponse| {
-        let types = page.signals.into_iter().map(|s| (s.r#type, s.journey));
-        let mut types: Vec<String> = types.map(|(t, j)| format!("{t} {j}")).collect();
+        let mut types: Vec<String> = page
+            .signals
+            .into_iter()
+            .map(|s| (s.r#type, s.journey))
+            .map(|(t, j)| format!("{t} {j}"))
+            .collect();
         types.sort();
         types
     };

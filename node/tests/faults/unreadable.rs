@@ -19,10 +19,11 @@ stages: [{ stage: waiting, transitions: [{ to: done, on: web.login }] }, { stage
 async fn publish_unchecked(dir: &Path, text: String) {
     let history = Store::open(&dir.join("history")).expect("history opens");
     let machine = Arc::new(CatalogMachine::new(Arc::new(history)));
-    let host = Host::open(HostConfig { dir: dir.to_owned(), node: 1, ..HostConfig::default() });
-    let host = host.await.expect("the log opens");
-    let group = host.join_group(GroupId::CATALOG, machine.clone(), 0).await;
-    let group = group.expect("the catalog opens");
+    let host = Host::open(HostConfig { dir: dir.to_owned(), node: 1, ..HostConfig::default() })
+        .await
+        .expect("the log opens");
+    let group =
+        host.join_group(GroupId::CATALOG, machine.clone(), 0).await.expect("the catalog opens");
     let mut role = group.role();
     let owned = role.wait_for(|role| matches!(role, Role::Owner { .. }));
     drop(owned.await.expect("the only node owns the catalog"));

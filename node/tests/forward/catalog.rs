@@ -83,8 +83,7 @@ async fn consent_is_unknown_on_a_node_that_has_lost_the_catalog() {
     send(&member, signal("ann", "1", "t.start")).await;
     let consent = async || {
         let request = v1::GetCustomerRequest { customer: Some(key("ann")), ..Default::default() };
-        let customer = member.customers().get(request).await;
-        customer.unwrap().into_inner().consent
+        member.customers().get(request).await.unwrap().into_inner().consent
     };
     assert_eq!(consent().await, Some(v1::CustomerConsent::default()));
 

@@ -37,8 +37,10 @@ fn noted(customer: &str, n: usize, kind: &str) -> v1::Signal {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_page_is_no_larger_than_clients_take() {
     let members = cluster(2).await;
-    let notes = (0..NOTES).map(|n| format!("n{n}: {{ type: text, from: signal.data.note }}"));
-    let notes = notes.collect::<Vec<_>>().join(", ");
+    let notes = (0..NOTES)
+        .map(|n| format!("n{n}: {{ type: text, from: signal.data.note }}"))
+        .collect::<Vec<_>>()
+        .join(", ");
     let journey = JOURNEY.replace("{VARIABLES}", &format!("{{ {notes} }}"));
     publish(&members[0], &journey).await;
     for n in 0..MANY {
@@ -79,8 +81,8 @@ async fn a_page_is_no_larger_than_clients_take() {
             ..Default::default()
         };
         loop {
-            let page = members[1].executions().timeline(request.clone()).await;
-            let page = page.unwrap().into_inner();
+            let page =
+                members[1].executions().timeline(request.clone()).await.unwrap().into_inner();
             assert!(page.encoded_len() < MESSAGE);
             bytes += page.encoded_len();
             seen += page.entries.len();
@@ -107,8 +109,14 @@ async fn reflection_of_both_versions_lists_what_the_port_serves() {
     };
     let mut client =
         current::server_reflection_client::ServerReflectionClient::new(channel.clone());
-    let answers = client.server_reflection_info(tokio_stream::once(asked));
-    let answer = answers.await.unwrap().into_inner().message().await.unwrap();
+    let answer = client
+        .server_reflection_info(tokio_stream::once(asked))
+        .await
+        .unwrap()
+        .into_inner()
+        .message()
+        .await
+        .unwrap();
     let listed = match answer.unwrap().message_response.unwrap() {
         current::server_reflection_response::MessageResponse::ListServicesResponse(all) => {
             all.service.into_iter().map(|s| s.name).collect::<Vec<_>>()
@@ -122,8 +130,14 @@ async fn reflection_of_both_versions_lists_what_the_port_serves() {
         )),
     };
     let mut client = v1alpha::server_reflection_client::ServerReflectionClient::new(channel);
-    let answers = client.server_reflection_info(tokio_stream::once(asked));
-    let answer = answers.await.unwrap().into_inner().message().await.unwrap();
+    let answer = client
+        .server_reflection_info(tokio_stream::once(asked))
+        .await
+        .unwrap()
+        .into_inner()
+        .message()
+        .await
+        .unwrap();
     let earlier = match answer.unwrap().message_response.unwrap() {
         v1alpha::server_reflection_response::MessageResponse::ListServicesResponse(all) => {
             all.service.into_iter().map(|s| s.name).collect::<Vec<_>>()
@@ -157,8 +171,7 @@ async fn reflection_of_both_versions_lists_what_the_port_serves() {
 }
 
 async fn probe(member: &Member, path: &str) -> u16 {
-    let answer = reqwest::get(format!("http://{}{path}", member.node.http)).await;
-    answer.unwrap().status().as_u16()
+    reqwest::get(format!("http://{}{path}", member.node.http)).await.unwrap().status().as_u16()
 }
 
 async fn health(member: &Member, service: &str) -> i32 {

@@ -4,13 +4,11 @@ use crate::support::*;
 use sojourn_proto::v1::{self, backups_client::BackupsClient};
 
 async fn status(member: &Member) -> v1::ClusterStatus {
-    let status = member.cluster().get_status(v1::GetClusterStatusRequest {}).await;
-    status.unwrap().into_inner()
+    member.cluster().get_status(v1::GetClusterStatusRequest {}).await.unwrap().into_inner()
 }
 
 async fn verify(member: &Member) -> bool {
-    let verdict = member.cluster().verify(v1::VerifyRequest::default()).await;
-    verdict.unwrap().into_inner().equal
+    member.cluster().verify(v1::VerifyRequest::default()).await.unwrap().into_inner().equal
 }
 
 /// Changes the state of one replica of shard 0 behind the log's back.
@@ -23,8 +21,10 @@ async fn until_all_report(members: &[Member], differ: bool) {
     for member in members {
         until("the result of the comparison", async || {
             let problems = status(member).await.problems;
-            let mut found = problems.iter().filter(|p| p.kind == "replicas_differ");
-            let reported = found.any(|p| p.level() == v1::HealthLevel::Degraded);
+            let reported = problems
+                .iter()
+                .filter(|p| p.kind == "replicas_differ")
+                .any(|p| p.level() == v1::HealthLevel::Degraded);
             (reported == differ).then_some(())
         })
         .await;
@@ -58,8 +58,7 @@ async fn differing_replicas_are_a_problem_until_a_comparison_succeeds() {
     until("equal replicas", async || verify(&members[1]).await.then_some(())).await;
     until_all_report(&members, false).await;
 
-    let marked = mark_with_outlier(&members, false).await;
-    marked.expect("the majority is backed up");
+    mark_with_outlier(&members, false).await.expect("the majority is backed up");
     until_all_report(&members, true).await;
     let refusal = mark_with_outlier(&members, true).await.unwrap_err();
     assert!(refusal.message().contains("cluster transfer 0"), "{refusal}");

@@ -22,8 +22,13 @@ async fn start(
 
 /// The problems of one kind in the status that `member` reports.
 async fn problems(member: &Member, kind: &str) -> Vec<v1::HealthProblem> {
-    let status = member.cluster().get_status(v1::GetClusterStatusRequest::default()).await;
-    let mut problems = status.unwrap().into_inner().problems;
+    let mut problems = member
+        .cluster()
+        .get_status(v1::GetClusterStatusRequest::default())
+        .await
+        .unwrap()
+        .into_inner()
+        .problems;
     problems.retain(|problem| problem.kind == kind);
     problems
 }
@@ -85,8 +90,7 @@ async fn an_essential_job_that_panics_stops_the_node() {
     let member = start(None, |registry| registry.add_job(job)).await;
 
     trigger.notify_one();
-    let error = tokio::time::timeout(PATIENCE, member.node.failed()).await;
-    let error = error.unwrap().to_string();
+    let error = tokio::time::timeout(PATIENCE, member.node.failed()).await.unwrap().to_string();
     assert!(error.starts_with("the background job vital panicked: its state is lost"), "{error}");
     member.node.stop().await;
 }

@@ -44,16 +44,16 @@ impl Owner {
 
 /// Ports that were free a moment ago, at a loopback address where no other test asks for one.
 fn ports() -> [SocketAddr; 3] {
-    let taken = [(); 3].map(|()| TcpListener::bind("127.0.1.1:0").unwrap());
-    taken.map(|listener| listener.local_addr().unwrap())
+    [(); 3]
+        .map(|()| TcpListener::bind("127.0.1.1:0").unwrap())
+        .map(|listener| listener.local_addr().unwrap())
 }
 
 async fn ready(http: SocketAddr) {
     let client = reqwest::Client::builder().timeout(Duration::from_secs(2));
     let client = client.build().unwrap();
     until("the owner is ready", async || {
-        let asked = client.get(format!("http://{http}/ready")).send();
-        let answer = asked.await.ok()?;
+        let answer = client.get(format!("http://{http}/ready")).send().await.ok()?;
         answer.status().is_success().then_some(())
     })
     .await;

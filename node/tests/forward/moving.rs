@@ -70,8 +70,8 @@ async fn signals_keep_their_order_while_their_owners_change() {
             while progress.recv().await.is_some_and(|n| n < round * 60) {}
             for shard in 0..SHARDS {
                 let mut client = members[1].cluster();
-                let status = client.get_status(v1::GetClusterStatusRequest {});
-                let status = status.await.unwrap().into_inner();
+                let status =
+                    client.get_status(v1::GetClusterStatusRequest {}).await.unwrap().into_inner();
                 let now = status.shards.iter().find(|s| s.shard == u32::from(shard));
                 let to = now.map_or(1, |s| s.owner % 3 + 1);
                 // A node may refuse the transfer, in which case the next round retries.

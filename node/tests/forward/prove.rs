@@ -54,8 +54,7 @@ async fn a_text_is_tried_without_being_published() {
     let by_hand = v1::timeline_entry::cause::Cause::Command("override".into());
     assert_eq!((steps[2].entries.len(), cause), (1, by_hand));
     let next = |s: &v1::TriedStep| {
-        let signals = s.next.clone().unwrap().signals.into_iter();
-        signals.map(|s| s.r#type).collect::<Vec<_>>()
+        s.next.clone().unwrap().signals.into_iter().map(|s| s.r#type).collect::<Vec<_>>()
     };
     assert_eq!(next(&steps[0]), ["t.step", "t.end"]);
     assert_eq!(next(&steps[3]), Vec::<String>::new());
@@ -181,8 +180,8 @@ async fn nobody_overwrites_what_another_has_saved() {
     let second = put(draft("journey: line", first.revision, "bob")).await;
     let second = second.draft.filter(|_| second.saved).unwrap();
     assert!(second.revision > first.revision);
-    let listed = client.list_drafts(v1::ListDraftsRequest::default());
-    let listed = listed.await.unwrap().into_inner().drafts;
+    let listed =
+        client.list_drafts(v1::ListDraftsRequest::default()).await.unwrap().into_inner().drafts;
     assert_eq!((listed.len(), listed[0].text.as_str()), (1, ""));
     until("the other node has it too", async || {
         let found = drafted(&mut members[0].journeys()).await;
@@ -288,10 +287,11 @@ async fn recorded_signals_are_run_through_both_texts() {
 
 async fn run(words: &[&str], server: &str) -> (Exit, String, String) {
     let (mut output, captured) = Output::captured();
-    let words = [&["sojourn", "journey"], words, &["--server", server]].concat();
-    let words = words.into_iter().map(str::to_owned);
-    let exit = Standalone::run(words, &mut output).await;
-    let exit = exit.unwrap_or_else(|usage| panic!("{usage}"));
+    let words = [&["sojourn", "journey"], words, &["--server", server]]
+        .concat()
+        .into_iter()
+        .map(str::to_owned);
+    let exit = Standalone::run(words, &mut output).await.unwrap_or_else(|usage| panic!("{usage}"));
     (exit, captured.data(), captured.talk())
 }
 

@@ -129,8 +129,8 @@ async fn pages_begin_at_one_node_and_end_at_another() {
     assert!(receipt.no_match, "{receipt:?}");
     for member in &members {
         let mut client = member.signals();
-        let page = client.list_unmatched(v1::ListUnmatchedRequest::default());
-        let page = page.await.unwrap().into_inner();
+        let page =
+            client.list_unmatched(v1::ListUnmatchedRequest::default()).await.unwrap().into_inner();
         let sampled = page.no_match.iter().filter_map(|n| n.signal.as_ref());
         assert_eq!(sampled.filter(|s| s.id == "x").count(), 1);
     }

@@ -172,8 +172,7 @@ async fn a_forwarded_call_is_not_forwarded_again_and_only_nodes_may_say_that_it_
         request
     };
     // A client's request is forwarded to the owner even if it claims to have been forwarded already.
-    let sent = members[1].signals().send(forwarded("a", "t.start")).await;
-    sent.unwrap();
+    members[1].signals().send(forwarded("a", "t.start")).await.unwrap();
     let mut peer = v1::signals_client::SignalsClient::new(members[1].peer());
     let status = peer.send(forwarded("b", "t.step")).await.unwrap_err();
     assert_eq!(status.code(), Code::Unavailable, "{status:?}");

@@ -109,8 +109,7 @@ pub async fn spread(nodes: usize) -> Vec<Member> {
     let members = grown(nodes, true).await;
     until("three voters of each shard", async || {
         let mut client = members[0].cluster();
-        let status = client.get_status(v1::GetClusterStatusRequest {});
-        let status = status.await.ok()?.into_inner();
+        let status = client.get_status(v1::GetClusterStatusRequest {}).await.ok()?.into_inner();
         let done = status.change.is_none_or(|c| c.state() != v1::ChangeState::Running);
         let spread =
             |s: &v1::ShardStatus| s.owner > 0 && s.voters.len() == 3 && s.learners.is_empty();
@@ -166,8 +165,7 @@ pub fn sending(signal: v1::Signal) -> v1::SendRequest {
 
 /// Sends a signal and returns its receipt.
 pub async fn send(member: &Member, signal: v1::Signal) -> v1::Receipt {
-    let sent = member.signals().send(sending(signal)).await;
-    sent.unwrap().into_inner().receipt.unwrap()
+    member.signals().send(sending(signal)).await.unwrap().into_inner().receipt.unwrap()
 }
 
 pub fn reference(customer: &str) -> v1::ExecutionRef {

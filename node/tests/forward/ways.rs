@@ -17,13 +17,11 @@ stages:
 /// The place, manual flag and count of each transition in the only flow.
 async fn ways(member: &Member, version: u32) -> Vec<(String, bool, u64)> {
     let request = v1::ReportRequest { journey: "line".into(), version, ..Default::default() };
-    let report = member.journeys().report(request).await;
-    let mut flows = report.unwrap().into_inner().flows;
+    let mut flows = member.journeys().report(request).await.unwrap().into_inner().flows;
     assert_eq!(flows.len(), 1, "{flows:?}");
     let flow = flows.remove(0);
     assert_eq!(flow.ways.iter().map(|w| w.count).sum::<u64>(), flow.count);
-    let ways = flow.ways.into_iter();
-    ways.map(|w| (w.place, w.by_hand, w.count)).collect()
+    flow.ways.into_iter().map(|w| (w.place, w.by_hand, w.count)).collect()
 }
 
 fn way(place: usize, count: u64) -> (String, bool, u64) {

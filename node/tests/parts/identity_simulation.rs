@@ -134,8 +134,9 @@ impl World {
             (place..folders.len()).map(|_| self.new_address()).collect()
         };
         let seeds = [self.addresses(), addresses.clone()].concat();
-        let copies = folders[place..].iter().zip(&addresses);
-        let copies: Vec<_> = copies
+        let copies: Vec<_> = folders[place..]
+            .iter()
+            .zip(&addresses)
             .map(|(folder, address)| self.net.start(folder.clone(), address, seeds.clone()))
             .collect();
         tokio::time::sleep(SETTLED_AFTER).await;

@@ -38,17 +38,17 @@ impl Chain {
         let visits = visits(&steps);
         // The probability of eventually converting from a given state.
         let from = |place: usize| -> f64 {
-            let pairs = visits[place].iter().zip(&converts);
-            pairs.map(|(visits, converts)| visits * converts).sum()
+            visits[place].iter().zip(&converts).map(|(visits, converts)| visits * converts).sum()
         };
         let conversion = from(channels);
-        let effects = (0..channels).map(|channel| {
-            // Removing a channel loses P(reaching it) * P(converting from it). The first factor is its expected visits from
-            // the start, divided by its expected visits from itself.
-            let gets_there = visits[channels][channel] / visits[channel][channel];
-            if conversion > 0.0 { gets_there * from(channel) / conversion } else { 0.0 }
-        });
-        let effects = effects.collect();
+        let effects = (0..channels)
+            .map(|channel| {
+                // Removing a channel loses P(reaching it) * P(converting from it). The first factor is its expected visits from
+                // the start, divided by its expected visits from itself.
+                let gets_there = visits[channels][channel] / visits[channel][channel];
+                if conversion > 0.0 { gets_there * from(channel) / conversion } else { 0.0 }
+            })
+            .collect();
         Chain { conversion, effects }
     }
 }

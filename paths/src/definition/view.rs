@@ -31,8 +31,10 @@ impl Definition {
                 Some(number)
             }));
         }
-        let ends = self.ends.at.iter();
-        let ends: Vec<Activity> = ends
+        let ends: Vec<Activity> = self
+            .ends
+            .at
+            .iter()
             .filter_map(|name| match touchpoints.get(name) {
                 Some(number) if !is_stage(name) => Some(*number),
                 _ => paths.activity(name).ok(),
@@ -49,8 +51,10 @@ impl Definition {
                 values.clear();
                 values.extend_from_slice(case.whose.values);
                 if let Some(end) = end {
-                    let newest = values.iter_mut().zip(case.cells(end));
-                    newest.for_each(|(value, cell)| *value = cell.latest());
+                    values
+                        .iter_mut()
+                        .zip(case.cells(end))
+                        .for_each(|(value, cell)| *value = cell.latest());
                 }
                 number += 1;
                 let whose = CaseId { values: &values, ..case.whose };
@@ -123,9 +127,13 @@ impl Definition {
             if stage.where_.is_some() && !marks.contains(&at) {
                 continue;
             }
-            let places = stage.kinds().iter().enumerate();
-            let places = places.filter(|(_, pattern)| fits(pattern, kind));
-            let places: Vec<usize> = places.map(|(place, _)| place).collect();
+            let places: Vec<usize> = stage
+                .kinds()
+                .iter()
+                .enumerate()
+                .filter(|(_, pattern)| fits(pattern, kind))
+                .map(|(place, _)| place)
+                .collect();
             if places.is_empty() {
                 continue;
             }

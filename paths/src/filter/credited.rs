@@ -53,8 +53,12 @@ impl Credited {
             Some(channel) => {
                 let channel = channel? as usize;
                 let weights = touches.contains(&channel).then(|| weigh(&touches))?;
-                let own = touches.iter().zip(&weights).filter(|(touch, _)| **touch == channel);
-                let own: f64 = own.map(|(_, weight)| weight).sum();
+                let own: f64 = touches
+                    .iter()
+                    .zip(&weights)
+                    .filter(|(touch, _)| **touch == channel)
+                    .map(|(_, weight)| weight)
+                    .sum();
                 (own > 0.0).then(|| own / weights.iter().sum::<f64>())
             }
         };

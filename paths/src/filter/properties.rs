@@ -12,11 +12,18 @@ use std::collections::BTreeMap;
 impl Filter {
     /// The properties that this filter mentions, excluding nested filters.
     pub(crate) fn properties(&self) -> impl Iterator<Item = Property> {
-        let cell = self.cell.iter().flat_map(|cell| &cell.at);
-        let axes = cell.chain(self.funnel.iter().flat_map(|depth| &depth.at));
+        let axes = self
+            .cell
+            .iter()
+            .flat_map(|cell| &cell.at)
+            .chain(self.funnel.iter().flat_map(|depth| &depth.at));
         let event = self.event.iter().map(|one| &one.where_);
-        let tested = self.steps().map(|step| &step.where_).chain(event);
-        let tested = tested.chain([&self.where_]).flat_map(Where::properties);
+        let tested = self
+            .steps()
+            .map(|step| &step.where_)
+            .chain(event)
+            .chain([&self.where_])
+            .flat_map(Where::properties);
         let channel = self.credited.iter().flat_map(|credited| &credited.by);
         let named = axes.filter_map(|(by, _)| by.property());
         let variables = self.vars.keys().cloned().map(Property::Variable);
@@ -26,8 +33,7 @@ impl Filter {
     /// The steps of its funnel, the start and return events of its cohort, and the event in its cell's `after`.
     pub(super) fn steps(&self) -> impl Iterator<Item = &EventFilter> {
         let funnel = self.funnel.iter().flat_map(|depth| &depth.steps);
-        let cohort = self.cohort.iter();
-        let cohort = cohort.flat_map(|cell| cell.start.iter().chain(&cell.return_));
+        let cohort = self.cohort.iter().flat_map(|cell| cell.start.iter().chain(&cell.return_));
         let after = self.cell.iter().flat_map(|cell| &cell.after);
         funnel.chain(cohort).chain(after.flat_map(|after| [&after.event, &after.then]))
     }

@@ -149,8 +149,7 @@ impl Cases {
             return;
         }
         self.last_time = self.last_time.max(self.times.last().copied());
-        let mut identifiers = self.identifiers.iter();
-        let known = identifiers.position(|known| **known == *whose.identifier);
+        let known = self.identifiers.iter().position(|known| **known == *whose.identifier);
         let identifier = known.unwrap_or_else(|| {
             self.identifiers.push(whose.identifier.into());
             self.identifiers.len() - 1

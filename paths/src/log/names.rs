@@ -43,10 +43,13 @@ impl Activities {
             }
         }
         // An activity that is shown under a title leaves its own name free for another.
-        let renamed = found.iter().filter(|(title, numbers)| {
-            numbers.len() == 1 && !self.numbers.contains_key(title.as_str())
-        });
-        let renamed: Vec<Activity> = renamed.map(|(_, numbers)| numbers[0]).collect();
+        let renamed: Vec<Activity> = found
+            .iter()
+            .filter(|(title, numbers)| {
+                numbers.len() == 1 && !self.numbers.contains_key(title.as_str())
+            })
+            .map(|(_, numbers)| numbers[0])
+            .collect();
         for (title, numbers) in found {
             let is_taken = self.numbers.get(&*title).is_some_and(|other| !renamed.contains(other));
             if let ([number], false) = (&numbers[..], is_taken) {
@@ -57,9 +60,10 @@ impl Activities {
 
     /// Swaps each name with its alias.
     pub fn show_aliases(&mut self) {
-        let aliases = std::mem::take(&mut self.aliases).into_iter();
-        let titles: HashMap<Activity, Box<str>> =
-            aliases.map(|(title, number)| (number, title)).collect();
+        let titles: HashMap<Activity, Box<str>> = std::mem::take(&mut self.aliases)
+            .into_iter()
+            .map(|(title, number)| (number, title))
+            .collect();
         for (kind, number) in std::mem::take(&mut self.numbers) {
             match titles.get(&number) {
                 Some(title) => {

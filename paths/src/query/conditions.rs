@@ -80,8 +80,10 @@ pub(super) fn alternatives<'de, D: Deserializer<'de>>(from: D) -> Result<Vec<Whe
         Value::Array(all) => all,
         one => vec![one],
     };
-    let all = all.into_iter().map(|one| Where::try_from(one).map_err(D::Error::custom));
-    all.filter(|one| !one.as_ref().is_ok_and(Where::is_empty)).collect()
+    all.into_iter()
+        .map(|one| Where::try_from(one).map_err(D::Error::custom))
+        .filter(|one| !one.as_ref().is_ok_and(Where::is_empty))
+        .collect()
 }
 
 /// A number as its nearest `f64` and, for an integer, the rounding error. The error distinguishes long IDs that round to the
@@ -243,10 +245,15 @@ impl<'de> Deserialize<'de> for EventFilter {
         // An untagged enum would not say which key is wrong.
         let value = Value::deserialize(from)?;
         if !value.is_object() {
-            let names = one_or_many(&value).ok().filter(|_| !value.is_null());
-            return names.map(EventFilter::from).ok_or_else(|| {
-                D::Error::custom("expected an activity, a list of activities, or `is` and `where`")
-            });
+            return one_or_many(&value)
+                .ok()
+                .filter(|_| !value.is_null())
+                .map(EventFilter::from)
+                .ok_or_else(|| {
+                    D::Error::custom(
+                        "expected an activity, a list of activities, or `is` and `where`",
+                    )
+                });
         }
         let Fields { is, where_ } = Fields::deserialize(&value).map_err(D::Error::custom)?;
         Ok(EventFilter { is: (!value["is"].is_null()).then_some(is), where_ })

@@ -32,8 +32,11 @@ impl Query {
         let all = declared.chain(self.reported_properties());
         let excluded = self.exclude.iter().flat_map(Where::properties).cloned();
         let ranked = self.pivot.iter().filter_map(|pivot| pivot.rank.as_ref()?.measure.as_ref());
-        let all = all.chain(ranked.map(|name| self.property(name)));
-        all.chain(filtered).chain(excluded).chain(self.currency_fields()).collect()
+        all.chain(ranked.map(|name| self.property(name)))
+            .chain(filtered)
+            .chain(excluded)
+            .chain(self.currency_fields())
+            .collect()
     }
 
     /// The fields in which an event may state the currency of its amount, if the query expects one.
@@ -53,9 +56,11 @@ impl Query {
         let axes = self.pivot_axes().chain(split).filter_map(By::property);
         let steps = self.steps().flat_map(|step| step.where_.properties());
         let channel = self.attribution.iter().flat_map(|asked| &asked.channel);
-        let named = axes.chain(steps).chain(channel);
-        let named = named.chain(self.where_.properties());
-        named.cloned().chain(self.measured())
+        axes.chain(steps)
+            .chain(channel)
+            .chain(self.where_.properties())
+            .cloned()
+            .chain(self.measured())
     }
 
     /// The property that `measure` names. A name without a prefix is a variable's.
@@ -64,9 +69,10 @@ impl Query {
     }
 
     fn property(&self, name: &str) -> Property {
-        let property = name.parse().ok();
-        let property = property.filter(|_| !self.variables.contains_key(name));
-        property.unwrap_or_else(|| Property::Variable(name.to_owned()))
+        name.parse()
+            .ok()
+            .filter(|_| !self.variables.contains_key(name))
+            .unwrap_or_else(|| Property::Variable(name.to_owned()))
     }
 
     /// The steps of the funnel, the start and return events of the cohorts, and the event in the pivot table's `after`.
@@ -85,8 +91,7 @@ impl Query {
 
     /// All conditions on cases, including nested ones.
     fn filters(&self) -> impl Iterator<Item = &Filter> {
-        let groups = self.compare.iter();
-        let groups = groups.flat_map(|two| two.group.iter().chain(&two.with));
+        let groups = self.compare.iter().flat_map(|two| two.group.iter().chain(&two.with));
         self.filter.iter().chain(groups).flat_map(Filter::parts)
     }
 
@@ -110,8 +115,7 @@ impl Query {
     /// How a `cell` filter counts. A filter on a total omits one or both axes, so the axes of the query's `pivot` are added
     /// to make it count the same way as the table.
     pub(crate) fn cell_counting<'a>(&'a self, cell: &'a Cell) -> Counting<'a> {
-        let own = cell.at.iter().map(|(by, _)| by);
-        let axes: Vec<&By> = own.chain(self.pivot_axes()).collect();
+        let axes: Vec<&By> = cell.at.iter().map(|(by, _)| by).chain(self.pivot_axes()).collect();
         self.counting(&cell.activities, cell.after.as_ref(), &axes)
     }
 

@@ -89,8 +89,10 @@ impl<R: BufRead> Ocel<R> {
             (key::TIME, Kind::Time, event.time),
             (key::ID, Kind::Text, event.id),
         ];
-        let own = texts.into_iter().filter(|(_, _, text)| !text.is_empty());
-        let own = own.map(|(key, kind, text)| Attribute::new(key, kind, text));
+        let own = texts
+            .into_iter()
+            .filter(|(_, _, text)| !text.is_empty())
+            .map(|(key, kind, text)| Attribute::new(key, kind, text));
         attributes.splice(0..0, own);
         self.event = Event { line: event.line, case: None, attributes };
     }

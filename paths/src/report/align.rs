@@ -35,8 +35,7 @@ impl Aligner {
         let mut after: Vec<Vec<usize>> = vec![Vec::new(); size];
         let mut before: Vec<Vec<usize>> = vec![Vec::new(); size];
         let starts = model.starts.iter().map(|to| (0, places[to]));
-        let edges = model.edges.iter();
-        let edges = edges.map(|(from, to)| (places[from], places[to]));
+        let edges = model.edges.iter().map(|(from, to)| (places[from], places[to]));
         for (from, to) in starts.chain(edges) {
             after[from].push(to);
             before[to].push(from);
@@ -58,8 +57,7 @@ impl Aligner {
         for activity in path {
             let place = self.places.get(activity).copied();
             let together = place.map_or(NEVER, |place| {
-                let from = self.before[place].iter().map(|from| self.costs[*from]);
-                from.min().unwrap_or(NEVER)
+                self.before[place].iter().map(|from| self.costs[*from]).min().unwrap_or(NEVER)
             });
             for cost in &mut self.costs {
                 *cost += 1;
@@ -73,8 +71,7 @@ impl Aligner {
                 }
             }
         }
-        let ends = self.ends.iter().map(|end| self.costs[*end]);
-        ends.min().unwrap_or(path.len() as u64)
+        self.ends.iter().map(|end| self.costs[*end]).min().unwrap_or(path.len() as u64)
     }
 }
 

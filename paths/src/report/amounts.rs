@@ -101,12 +101,12 @@ impl Measure {
             _ => {}
         }
         let millionths = |text: &str| number(text).map_or(f64::NAN, |n| (n * 1e6).round());
-        let shared = scope.log.variable(SHARED_SIGNAL).zip(column).filter(|_| per_event);
-        let shared = shared.map(|columns| {
-            with_summed(scope, counting, |summed| {
-                Ok((columns.0, owners(summed, columns, counting)?))
-            })
-        });
+        let shared =
+            scope.log.variable(SHARED_SIGNAL).zip(column).filter(|_| per_event).map(|columns| {
+                with_summed(scope, counting, |summed| {
+                    Ok((columns.0, owners(summed, columns, counting)?))
+                })
+            });
         Ok(Some(Measure {
             column,
             is_variable: matches!(property, Property::Variable(_)),
@@ -123,8 +123,11 @@ impl Measure {
     /// that the same amount does not count in two periods.
     pub fn skip_spent(&mut self, scope: Scope<'_>, activities: &[String]) {
         let visible = filter::visible(scope.whole, scope.query);
-        let counted = matching_or_all(scope.whole, activities).into_iter().zip(&visible);
-        let counted: Vec<bool> = counted.map(|(named, visible)| named && *visible).collect();
+        let counted: Vec<bool> = matching_or_all(scope.whole, activities)
+            .into_iter()
+            .zip(&visible)
+            .map(|(named, visible)| named && *visible)
+            .collect();
         let Some(column) =
             self.column.filter(|_| !self.carriers.is_empty() && self.since > i64::MIN)
         else {
@@ -185,8 +188,7 @@ impl Measure {
         }
         let events = case.activities.iter().enumerate();
         events.filter_map(move |(event, activity)| {
-            let value = self.column.map(|column| case.value(event, column));
-            let value = value.unwrap_or_default();
+            let value = self.column.map(|column| case.value(event, column)).unwrap_or_default();
             if event == 0 && is_spent {
                 latest = Latest::Counted;
             } else if value.is_new() {

@@ -111,8 +111,8 @@ impl Axis {
                 Box::new(move |found| codes.binary_search(&found).is_err())
             }
             Selector::Before { before } => {
-                let calendar = self.calendar();
-                let calendar = calendar.ok_or(ReportError::Filter("`before` needs a time axis"))?;
+                let calendar =
+                    self.calendar().ok_or(ReportError::Filter("`before` needs a time axis"))?;
                 let end = period(calendar, before)?;
                 Box::new(move |found| found < end)
             }
@@ -129,9 +129,11 @@ impl Axis {
             Axis::Version => keys.filter_map(|key| key.parse().ok()).collect(),
             Axis::Property(_) => {
                 let keys: HashSet<&str> = keys.collect();
-                let values = (0..).zip(log.values());
-                let values = values.filter(|(_, text)| keys.contains(text));
-                values.map(|(code, _)| code).collect()
+                (0..)
+                    .zip(log.values())
+                    .filter(|(_, text)| keys.contains(text))
+                    .map(|(code, _)| code)
+                    .collect()
             }
             _ => keys.filter_map(|key| log.number(key)).map(i64::from).collect(),
         })
@@ -233,8 +235,8 @@ impl<'a> Tally<'a> {
                 (Reverse((self.scores.get(code), self.cases[*code].0 as usize)), texts[*code])
             }
         };
-        let codes = (0..self.cases.len()).filter(|code| self.cases[*code].0 > 0);
-        let mut codes: Vec<usize> = codes.collect();
+        let mut codes: Vec<usize> =
+            (0..self.cases.len()).filter(|code| self.cases[*code].0 > 0).collect();
         let others = codes.len().saturating_sub(most);
         if others > 0 {
             codes.select_nth_unstable_by_key(most, rank);
@@ -285,8 +287,8 @@ impl Layout {
             }
         }
         first = first.max(last + 1 - MAX_PERIODS as i64);
-        let entries = (first..=last).map(|period| period_entry(calendar, period));
-        let mut entries: Vec<AxisEntry> = entries.collect();
+        let mut entries: Vec<AxisEntry> =
+            (first..=last).map(|period| period_entry(calendar, period)).collect();
         let places = (0..entries.len() as u32).collect();
         if oldest < first {
             let before = calendar.key(first);

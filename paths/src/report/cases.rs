@@ -80,9 +80,11 @@ impl<'a> Figure<'a> {
     fn describe(&self, case: &Case<'_>, vars: &mut BTreeMap<String, String>) {
         let shares = (self.shares)(case);
         for (name, reader) in &self.properties {
-            let texts =
-                shares.iter().map(|(event, _)| self.texts[reader.read(case, *event) as usize]);
-            let texts: BTreeSet<&str> = texts.filter(|text| !text.is_empty()).collect();
+            let texts: BTreeSet<&str> = shares
+                .iter()
+                .map(|(event, _)| self.texts[reader.read(case, *event) as usize])
+                .filter(|text| !text.is_empty())
+                .collect();
             let more = (texts.len() > VALUES).then_some("…");
             vars.insert(
                 name.clone(),

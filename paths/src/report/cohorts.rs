@@ -68,8 +68,9 @@ impl Follower {
             Some(returns) => *event > start.event && returns.contains(case, *event),
             None => true,
         };
-        let events = (start.event..case.times.len()).filter(counts);
-        events.map(move |event| self.age(case, start, event))
+        (start.event..case.times.len())
+            .filter(counts)
+            .map(move |event| self.age(case, start, event))
     }
 
     /// The age of the first goal since the start.
@@ -151,14 +152,16 @@ impl<'a> Table<'a> {
 
     /// The number of complete periods of each cohort that has incomplete ones.
     pub fn incomplete(&self) -> BTreeMap<String, u64> {
-        let cohorts = self.cohorts.keys().map(|first| (*first, self.complete(*first)));
-        let cohorts = cohorts.filter(|(_, complete)| *complete < self.width);
-        cohorts.map(|(first, complete)| (self.calendar.key(first), complete as u64)).collect()
+        self.cohorts
+            .keys()
+            .map(|first| (*first, self.complete(*first)))
+            .filter(|(_, complete)| *complete < self.width)
+            .map(|(first, complete)| (self.calendar.key(first), complete as u64))
+            .collect()
     }
 
     pub fn rows(&self, with_progress: bool) -> Vec<types::Cohort> {
-        let rows = self.cohorts.iter();
-        rows.map(|(first, cohort)| self.row(*first, cohort, with_progress)).collect()
+        self.cohorts.iter().map(|(first, cohort)| self.row(*first, cohort, with_progress)).collect()
     }
 
     pub fn retention(&self) -> types::Retention {

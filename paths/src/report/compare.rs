@@ -127,11 +127,14 @@ pub(super) fn report(scope: Scope<'_>, asked: &Compare) -> Result<Comparison, Re
     let mut tests = Tests::default();
     let duration = tests.times(&groups.durations);
     let goal = goals.and_then(|_| tests.shares(groups.converted, groups.rated));
-    let having = groups.having.iter().map(|part| match part {
-        [0, 0] => None,
-        part => tests.shares(*part, cases),
-    });
-    let having: Vec<_> = having.collect();
+    let having: Vec<_> = groups
+        .having
+        .iter()
+        .map(|part| match part {
+            [0, 0] => None,
+            part => tests.shares(*part, cases),
+        })
+        .collect();
     // Run one test per activity on the distribution of its successors, rather than one per pair.
     let mut following = vec![None; groups.having.len()];
     let mut left = vec![[0; 2]; groups.having.len()];
@@ -151,12 +154,13 @@ pub(super) fn report(scope: Scope<'_>, asked: &Compare) -> Result<Comparison, Re
         p: judged.probability(test),
         differs: judged.share_differs(test, part, cases),
     };
-    let activities = (0..).zip(groups.having.iter().zip(having));
-    let activities = activities.filter(|(_, (part, _))| **part != [0, 0]);
-    let activities = activities.map(|(activity, (part, test))| ComparedActivity {
-        activity: log.name(activity).to_owned(),
-        having: compared(*part, cases, test),
-    });
+    let activities = (0..)
+        .zip(groups.having.iter().zip(having))
+        .filter(|(_, (part, _))| **part != [0, 0])
+        .map(|(activity, (part, test))| ComparedActivity {
+            activity: log.name(activity).to_owned(),
+            having: compared(*part, cases, test),
+        });
     let follows = groups.pairs.iter_mut().zip(waiting).map(|(pair, waiting)| {
         let from = pair.from as usize;
         let median = medians(&mut pair.waits);

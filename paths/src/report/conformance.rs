@@ -131,8 +131,7 @@ fn edge_check(log: &Log, variants: &Variants, model: &Model, listed: usize) -> E
         .take(listed)
         .map(|((from, to), n)| PairCount(log.name(from).to_owned(), log.name(to).to_owned(), n));
     let named = |all: BTreeMap<Activity, u64>| -> BTreeMap<String, u64> {
-        let named = all.into_iter();
-        named.map(|(activity, n)| (log.name(activity).to_owned(), n)).collect()
+        all.into_iter().map(|(activity, n)| (log.name(activity).to_owned(), n)).collect()
     };
     EdgeCheck {
         checks,

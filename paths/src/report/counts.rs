@@ -42,8 +42,11 @@ pub(super) fn by_name<T, V>(
     all: impl IntoIterator<Item = T>,
     value: impl Fn(T) -> Option<V>,
 ) -> BTreeMap<String, V> {
-    let named = log.names().iter().zip(all);
-    named.filter_map(|(name, one)| Some((name.to_string(), value(one)?))).collect()
+    log.names()
+        .iter()
+        .zip(all)
+        .filter_map(|(name, one)| Some((name.to_string(), value(one)?)))
+        .collect()
 }
 
 /// Detects the first occurrence of each activity in a case, for counting distinct cases.

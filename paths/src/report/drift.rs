@@ -71,27 +71,27 @@ pub(super) fn report(scope: Scope<'_>, asked: &Drift) -> types::Drift {
         following.extend(of_one.iter().map(|_| (test, all)));
     }
     let waiting: Vec<_> = steps.iter().map(|step| tests.times(&step.waits)).collect();
-    let stalling = stalls.iter().map(|(_, stall)| tests.shares(stall.stalled, stall.due));
-    let stalling: Vec<_> = stalling.collect();
+    let stalling: Vec<_> =
+        stalls.iter().map(|(_, stall)| tests.shares(stall.stalled, stall.due)).collect();
     let judged = tests.judged();
-    let follows = steps.iter_mut().zip(following.into_iter().zip(waiting));
-    let follows = follows.map(|(step, ((test, all), waiting))| {
-        let median = medians(&mut step.waits);
-        StepDifference {
-            from: log.name(step.from).to_owned(),
-            to: log.name(step.to).to_owned(),
-            times: step.times,
-            share: shares(step.times, all),
-            share_p: judged.probability(test),
-            share_differs: judged.share_differs(test, step.times, all),
-            median,
-            wait_p: judged.probability(waiting),
-            wait_differs: judged.time_differs(waiting, &median),
-        }
-    });
+    let follows = steps.iter_mut().zip(following.into_iter().zip(waiting)).map(
+        |(step, ((test, all), waiting))| {
+            let median = medians(&mut step.waits);
+            StepDifference {
+                from: log.name(step.from).to_owned(),
+                to: log.name(step.to).to_owned(),
+                times: step.times,
+                share: shares(step.times, all),
+                share_p: judged.probability(test),
+                share_differs: judged.share_differs(test, step.times, all),
+                median,
+                wait_p: judged.probability(waiting),
+                wait_differs: judged.time_differs(waiting, &median),
+            }
+        },
+    );
     let follows: Vec<StepDifference> = follows.collect();
-    let stalls = stalls.iter().zip(stalling);
-    let stalls = stalls.map(|((activity, stall), test)| types::Stall {
+    let stalls = stalls.iter().zip(stalling).map(|((activity, stall), test)| types::Stall {
         activity: log.name(*activity).to_owned(),
         usual_s: seconds(stall.usual.into()),
         due: stall.due,
@@ -167,8 +167,7 @@ fn stalls(log: &Log, periods: Periods, steps: &[Step]) -> Vec<(Activity, Stall)>
             }
         }
     });
-    let stalls = (0..).zip(stalls);
-    stalls.filter_map(|(activity, stall)| Some((activity, stall?))).collect()
+    (0..).zip(stalls).filter_map(|(activity, stall)| Some((activity, stall?))).collect()
 }
 
 /// The steps that were completed in either period.

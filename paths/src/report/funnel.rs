@@ -202,8 +202,7 @@ fn rows(asked: &Funnel, counts: &Counts, waits: Vec<[Vec<i64>; 2]>) -> Vec<Funne
 type Side = (Axis, Layout);
 
 fn describe((_, layout): &Side, counts: &[Counts]) -> Vec<FunnelGroup> {
-    let entries = layout.entries.iter().zip(counts);
-    entries.map(|(entry, counts)| counts.describe(entry)).collect()
+    layout.entries.iter().zip(counts).map(|(entry, counts)| counts.describe(entry)).collect()
 }
 
 /// The position of a group and period in a table that is stored row by row.

@@ -47,8 +47,11 @@ impl Narrowing {
             "totals" => Some(query.totals_counting()),
             _ => None,
         };
-        let cells = query.filter.iter().filter_map(|filter| filter.cell.as_ref());
-        let cells = cells.map(|cell| query.cell_counting(cell));
+        let cells = query
+            .filter
+            .iter()
+            .filter_map(|filter| filter.cell.as_ref())
+            .map(|cell| query.cell_counting(cell));
         let countings: Vec<Counting<'_>> = own.into_iter().chain(cells).collect();
         let mut filters = query.filter.iter().flat_map(Filter::parts);
         // Attribution uses `during` to select conversions, whose touches may be older.

@@ -234,8 +234,11 @@ pub(super) fn report(scope: Scope<'_>, asked: &Pivot) -> Result<types::Pivot, Re
     let counter = Counter::new(scope, counting)?;
     let lay_out = |axis: &Axis, most| layout(scope, &counter, axis, asked.rank.as_ref(), most);
     let rows = lay_out(&row_axis, MAX_ROWS)?;
-    let columns = column_axis.as_ref().map(|axis| lay_out(axis, MAX_COLUMNS));
-    let columns = columns.transpose()?.unwrap_or_default();
+    let columns = column_axis
+        .as_ref()
+        .map(|axis| lay_out(axis, MAX_COLUMNS))
+        .transpose()?
+        .unwrap_or_default();
     let height = rows.entries.len();
     let width = columns.entries.len();
     let varies = row_axis.is_per_event() || column_axis.as_ref().is_some_and(Axis::is_per_event);
@@ -284,8 +287,9 @@ fn layout(
         };
         let mut grid =
             Grid::count(scope, &counter, (codes.len(), 0), timings, axis.is_per_event(), place);
-        let sizes = (0..codes.len()).map(|row| size(grid.cell(row, 0)?, rank.metric));
-        let scores = sizes.map(|size| size.map_or(-1, |size| (size.abs() * 1e6) as i128));
+        let scores = (0..codes.len())
+            .map(|row| size(grid.cell(row, 0)?, rank.metric))
+            .map(|size| size.map_or(-1, |size| (size.abs() * 1e6) as i128));
         tally.scores = codes.iter().copied().zip(scores).collect();
     }
     Ok(tally.layout(scope, most))

@@ -39,9 +39,11 @@ pub(super) fn journeys(log: &Log) -> BTreeMap<String, Vec<TimedActivity>> {
     let mut at = 0;
     log.each(|case| {
         if shown.contains(&Some(at)) {
-            let events = case.activities.iter().zip(case.times);
-            let events =
-                events.map(|(a, time)| TimedActivity(instant(*time), log.name(*a).to_owned()));
+            let events = case
+                .activities
+                .iter()
+                .zip(case.times)
+                .map(|(a, time)| TimedActivity(instant(*time), log.name(*a).to_owned()));
             journeys.insert(case.title().into_owned(), events.collect());
         }
         at += 1;

@@ -38,8 +38,12 @@ pub(super) fn report(log: &Log, rules: &[(String, String)]) -> Result<Stages, Re
         }
     });
     let named = |all: Vec<Vec<i64>>| -> BTreeMap<String, Timings> {
-        let pairs = names.iter().zip(all).filter(|(_, all)| !all.is_empty());
-        pairs.map(|(name, mut all)| ((*name).to_owned(), statistics(&mut all))).collect()
+        names
+            .iter()
+            .zip(all)
+            .filter(|(_, all)| !all.is_empty())
+            .map(|(name, mut all)| ((*name).to_owned(), statistics(&mut all)))
+            .collect()
     };
     let transitions =
         transitions.into_iter().map(|((a, b), n)| PairCount(a.to_owned(), b.to_owned(), n));

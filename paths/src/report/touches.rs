@@ -44,8 +44,12 @@ impl Channels {
         let Some(goals) = scope.goals() else {
             return Ok(None);
         };
-        let lasting = query.where_.0.iter().filter(|(name, _)| !is_of_event(name));
-        let lasting = lasting.map(|(name, wanted)| Test::value(log, name, wanted, Counts::Events));
+        let lasting = query
+            .where_
+            .0
+            .iter()
+            .filter(|(name, _)| !is_of_event(name))
+            .map(|(name, wanted)| Test::value(log, name, wanted, Counts::Events));
         let source = |property: &Property| match Reader::new(log, property, Counts::Events) {
             Reader::Own(column) | Reader::Latest(column) => Source::Column(column),
             reader => Source::Constant(reader),

@@ -76,9 +76,9 @@ fn of_kind(kind: &Value, schema: &Value) -> String {
             format!("Record<string, {}>", union(&schema["additionalProperties"]))
         }
         Some("object") => {
-            let fields = entries(&schema["properties"]);
-            let fields: Vec<String> =
-                fields.map(|(key, field)| property(schema, key, field)).collect();
+            let fields: Vec<String> = entries(&schema["properties"])
+                .map(|(key, field)| property(schema, key, field))
+                .collect();
             format!("{{ {} }}", fields.join("; "))
         }
         _ => panic!("cannot express this schema in TypeScript: {schema}"),

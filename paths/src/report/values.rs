@@ -58,8 +58,11 @@ pub(crate) enum Test {
 impl Test {
     /// One test for each condition.
     pub fn each(log: &Log, conditions: &Where, counts: Counts) -> Vec<Test> {
-        let each = conditions.0.iter();
-        each.map(|(property, wanted)| Test::value(log, property, wanted, counts)).collect()
+        conditions
+            .0
+            .iter()
+            .map(|(property, wanted)| Test::value(log, property, wanted, counts))
+            .collect()
     }
 
     /// The tests for a query's `where` and `when`.

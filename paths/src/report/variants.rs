@@ -103,8 +103,7 @@ pub(super) fn report(log: &Log, listed: Option<usize>) -> types::Variants {
         number += 1;
     });
     let mut covered = 0;
-    let top = variants.all.iter().zip(durations);
-    let top = top.map(|(variant, mut durations)| {
+    let top = variants.all.iter().zip(durations).map(|(variant, mut durations)| {
         covered += variant.cases;
         let times = statistics(&mut durations);
         // Every variant has a case, so none of these is missing.

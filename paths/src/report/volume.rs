@@ -11,8 +11,8 @@ use std::ops::Range;
 pub(super) fn report(scope: Scope<'_>, asked: &Volume) -> Result<types::Volume, ReportError> {
     let periods = periods(scope, asked)?;
     // Ranges may overlap, so count between neighbouring bounds and add up afterwards.
-    let bounds = periods.iter().flat_map(|(_, range)| [range.start, range.end]);
-    let mut bounds: Vec<i64> = bounds.collect();
+    let mut bounds: Vec<i64> =
+        periods.iter().flat_map(|(_, range)| [range.start, range.end]).collect();
     bounds.sort_unstable();
     bounds.dedup();
     let slot = |time: i64| bounds.partition_point(|bound| *bound <= time);

@@ -137,14 +137,20 @@ fn activities(log: &Log, query: &Query) -> Vec<Warning> {
         names.extend(goals().map(|name| (name, true)));
     }
     let visible = filter::visible(log, query);
-    let paths = query.filter.iter().flat_map(Filter::parts).flat_map(|filter| &filter.path);
-    let literal: Vec<&String> = paths.chain(&query.anchor_from).chain(&query.anchor_to).collect();
+    let literal: Vec<&String> = query
+        .filter
+        .iter()
+        .flat_map(Filter::parts)
+        .flat_map(|filter| &filter.path)
+        .chain(&query.anchor_from)
+        .chain(&query.anchor_to)
+        .collect();
     let named = names.into_iter().filter_map(|(name, in_filter)| {
-        let matches = (0..)
+        let best = (0..)
             .zip(chosen(log, std::slice::from_ref(name)))
-            .filter(|(_, is_chosen)| *is_chosen && !literal.contains(&name));
-        let best =
-            matches.map(|(number, _)| number).max_by_key(|number: &u32| visible[*number as usize]);
+            .filter(|(_, is_chosen)| *is_chosen && !literal.contains(&name))
+            .map(|(number, _)| number)
+            .max_by_key(|number: &u32| visible[*number as usize]);
         let warning = match log.number(name).or(best) {
             None => unknown(log, name),
             Some(number) if visible[number as usize] => return None,
@@ -157,21 +163,23 @@ fn activities(log: &Log, query: &Query) -> Vec<Warning> {
     });
     let channels = query.attribution.iter().flat_map(|asked| &asked.channels);
     let counted = query.pivot.iter().flat_map(|asked| &asked.activities);
-    let patterns = query.hide.iter().map(|pattern| (pattern, true));
-    let patterns = patterns.chain(channels.chain(counted).map(|pattern| (pattern, false)));
-    let unmatched = patterns
-        .filter(|(pattern, _)| !matching(log, std::slice::from_ref(*pattern)).contains(&true));
-    let unmatched = unmatched.map(|(pattern, in_filter)| {
-        let message = format!("the log has no activity that matches {pattern:?}");
-        Warning::new("unknown_activity", message).about(pattern, in_filter)
-    });
+    let unmatched = query
+        .hide
+        .iter()
+        .map(|pattern| (pattern, true))
+        .chain(channels.chain(counted).map(|pattern| (pattern, false)))
+        .filter(|(pattern, _)| !matching(log, std::slice::from_ref(*pattern)).contains(&true))
+        .map(|(pattern, in_filter)| {
+            let message = format!("the log has no activity that matches {pattern:?}");
+            Warning::new("unknown_activity", message).about(pattern, in_filter)
+        });
     named.chain(unmatched).take(MAX_UNKNOWN).collect()
 }
 
 fn unknown(log: &Log, name: &str) -> Warning {
     let folded = name.trim().to_lowercase();
-    let known = log.names().iter().map(|name| &**name);
-    let mut known = known.chain(log.others().map(|(name, _)| name));
+    let mut known =
+        log.names().iter().map(|name| &**name).chain(log.others().map(|(name, _)| name));
     let hint = match known.find(|other| other.to_lowercase() == folded) {
         Some(other) => format!("; did you mean {other:?}?"),
         None if matching(log, &[name.to_owned()]).contains(&true) => {

@@ -14,8 +14,7 @@ pub(super) struct Csv<W> {
 
 impl<W: Write> Csv<W> {
     pub fn new(mut out: W, outline: Outline) -> io::Result<Csv<W>> {
-        let names = outline.column_names().into_iter();
-        let names = names.map(|name| cell(Kind::Text, name));
+        let names = outline.column_names().into_iter().map(|name| cell(Kind::Text, name));
         write_row(&mut out, names)?;
         let columns = outline.columns;
         Ok(Csv { out, columns })

@@ -21,8 +21,8 @@ pub(super) struct OcelJson<W> {
 impl<W: Write> OcelJson<W> {
     pub fn new(mut out: W, outline: Outline) -> io::Result<OcelJson<W>> {
         let declared = |name: &str, kinds: &Kinds| {
-            let kinds = kinds.iter();
-            let kinds = kinds.map(|(name, kind)| json!({ "name": name, "type": kind_name(*kind) }));
+            let kinds =
+                kinds.iter().map(|(name, kind)| json!({ "name": name, "type": kind_name(*kind) }));
             json!({ "name": name, "attributes": kinds.collect::<Vec<_>>() })
         };
         let objects = declared(&outline.object_type, &outline.of_cases);
@@ -31,12 +31,15 @@ impl<W: Write> OcelJson<W> {
         list(&mut out, events.map(|(name, kinds)| declared(name, kinds)))?;
         write!(out, "],\n\"objects\":[")?;
         let objects = outline.cases.iter().map(|case| {
-            let attributes = case.attributes.iter().filter_map(|attribute| {
-                let mut object = named(attribute)?;
-                object.insert("time".to_owned(), ALWAYS.into());
-                Some(Json::Object(object))
-            });
-            let attributes: Vec<Json> = attributes.collect();
+            let attributes: Vec<Json> = case
+                .attributes
+                .iter()
+                .filter_map(|attribute| {
+                    let mut object = named(attribute)?;
+                    object.insert("time".to_owned(), ALWAYS.into());
+                    Some(Json::Object(object))
+                })
+                .collect();
             json!({ "id": case.name.text, "type": outline.object_type, "attributes": attributes })
         });
         list(&mut out, objects)?;

@@ -105,8 +105,11 @@ impl Outline {
 
     /// For OCEL, checks that the event's case, type and attributes were declared in the first pass.
     pub(super) fn check(&self, event: &Event) -> io::Result<()> {
-        let case = event.case.as_ref().map(|case| &case.name.text);
-        let known = case.is_none_or(|name| self.names.contains(name));
+        let known = event
+            .case
+            .as_ref()
+            .map(|case| &case.name.text)
+            .is_none_or(|name| self.names.contains(name));
         let kinds = self.events.get(activity(event));
         let declared = kinds.is_some_and(|kinds| own(event).all(|a| kinds.contains_key(&a.key)));
         if known && declared { Ok(()) } else { Err(unseen()) }
@@ -141,8 +144,7 @@ pub(super) fn activity(event: &Event) -> &str {
 /// An event's attributes other than its activity, time and ID, which have dedicated fields in OCEL.
 pub(super) fn own(event: &Event) -> impl Iterator<Item = &Attribute> {
     let named = [key::ACTIVITY, key::TIME, key::ID];
-    let attributes = event.attributes.iter();
-    attributes.filter(move |attribute| !named.contains(&attribute.key.as_str()))
+    event.attributes.iter().filter(move |attribute| !named.contains(&attribute.key.as_str()))
 }
 
 /// The name that OCEL has for a kind.

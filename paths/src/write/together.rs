@@ -20,8 +20,7 @@ impl Shared {
     /// The names of its cases, each once.
     pub fn cases(&self) -> impl Iterator<Item = &str> {
         let mut seen = HashSet::new();
-        let names = self.cases.iter().map(String::as_str);
-        names.filter(move |name| seen.insert(*name))
+        self.cases.iter().map(String::as_str).filter(move |name| seen.insert(*name))
     }
 }
 

@@ -33,9 +33,8 @@ impl Sample {
     /// `at` lists the cell's axes and keys, and `only` is the activity that counts, if any.
     fn check_cell(&self, cell: &Value, at: &[(&str, &Value)], only: Option<usize>) {
         let events = |path: &Path| -> Vec<usize> {
-            let events = (0..path.events.len())
-                .filter(|event| only.is_none_or(|only| path.events[*event].0 == only));
-            events
+            (0..path.events.len())
+                .filter(|event| only.is_none_or(|only| path.events[*event].0 == only))
                 .filter(|event| at.iter().all(|(by, key)| **key == self.key(by, path, *event)))
                 .collect()
         };
@@ -53,8 +52,8 @@ impl Sample {
         });
         // No event carries an amount itself, so in a sum per event, the path's first counted event takes it.
         let adds_amount = |path: &Path| {
-            let mut all = path.events.iter();
-            let first = all.position(|event| only.is_none_or(|only| event.0 == only));
+            let first =
+                path.events.iter().position(|event| only.is_none_or(|only| event.0 == only));
             let is_first = events(path).first() == first.as_ref();
             is_in(path) && path.amount().is_some() && (is_first || !self.sums_events())
         };
@@ -289,10 +288,12 @@ fn check_totals(paths: Vec<Path>, zone: &str) {
     let to = "2026-03-01";
     let sample = Sample::new(paths, zone, json!({ "during": { "from": from, "to": to } }));
     let events = |path: &Path| -> BTreeMap<usize, usize> {
-        let events = path.events.iter().enumerate();
-        let events = events
-            .filter(|(_, event)| (from..to).contains(&sample.period("day", event.1).as_str()));
-        events.map(|(at, event)| (at, event.0)).collect()
+        path.events
+            .iter()
+            .enumerate()
+            .filter(|(_, event)| (from..to).contains(&sample.period("day", event.1).as_str()))
+            .map(|(at, event)| (at, event.0))
+            .collect()
     };
     let is_in = |path: &Path| !events(path).is_empty();
     let found = sample.report("totals", Value::Null);

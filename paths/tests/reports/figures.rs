@@ -71,9 +71,11 @@ fn with(mut object: Value, key: &str, value: impl Into<Value>) -> Value {
 fn pivot(config: &Value, found: &Value) -> Figures {
     let asked = &config["pivot"];
     let places = |axis: &str| -> Vec<Option<Value>> {
-        let keys = list(&found[axis]).iter();
-        let keys = keys.map(|entry| Some(json!([asked[axis], entry["key"]])));
-        keys.chain([None]).collect()
+        list(&found[axis])
+            .iter()
+            .map(|entry| Some(json!([asked[axis], entry["key"]])))
+            .chain([None])
+            .collect()
     };
     let mut figures = Figures::new();
     let lines = list(&found["table"]).iter().chain([&found["all"]]);

@@ -95,9 +95,9 @@ fn a_funnel_is_split_by_a_value_at_its_steps() {
         for by in ["vars.source", "event.source"] {
             let funnel = json!({ "steps": ["visit", "paid"], "by": by, "split_at": split_at });
             let found = make("funnel", &log, json!({ "funnel": funnel }));
-            let groups = list(&found[0]["groups"]).iter();
-            let groups =
-                groups.map(|one| (one["key"].as_str().expect("a key"), one["reached"].clone()));
+            let groups = list(&found[0]["groups"])
+                .iter()
+                .map(|one| (one["key"].as_str().expect("a key"), one["reached"].clone()));
             assert_eq!(groups.collect::<Value>(), expected, "{by} at {split_at}");
         }
     }
@@ -134,8 +134,7 @@ fn cohorts_follow_customers_unless_they_ask_for_paths() {
     let log = log("ann visit 01-10\nann visit 03-10\nbob visit 01-10");
     let active = |cohorts: Value| -> Value {
         let found = make_with(SHOP, "cohorts", &log, json!({ "cohorts": cohorts }));
-        let rows = list(&found).iter();
-        rows.map(|row| row["active_in_month"].clone()).collect()
+        list(&found).iter().map(|row| row["active_in_month"].clone()).collect()
     };
     assert_eq!(active(json!({ "periods": 2 })), json!([[2, 0, 1]]));
     assert_eq!(active(json!({ "periods": 2, "of": "paths" })), json!([[2, 0, 0], [1, 0, 0]]));

@@ -104,12 +104,15 @@ impl Sample {
 
     /// Checks a count, and the filter behind it, against the paths that `counts` accepts.
     pub fn check(&self, found: &Value, filter: Value, counts: impl Fn(&Path) -> bool) {
-        let expected = (0..self.paths.len()).filter(|at| counts(&self.paths[*at]));
-        let expected: BTreeSet<String> = expected.map(|at| at.to_string()).collect();
+        let expected: BTreeSet<String> = (0..self.paths.len())
+            .filter(|at| counts(&self.paths[*at]))
+            .map(|at| at.to_string())
+            .collect();
         assert_eq!(found.as_u64().unwrap_or_default(), expected.len() as u64, "{filter}");
         let selected = self.report("cases", filter.clone());
-        let selected = list(&selected["cases"]).iter();
-        let selected = selected.map(|row| row["case"].as_str().expect("a name").to_owned());
+        let selected = list(&selected["cases"])
+            .iter()
+            .map(|row| row["case"].as_str().expect("a name").to_owned());
         assert_eq!(selected.collect::<BTreeSet<_>>(), expected, "{filter}");
     }
 

@@ -41,18 +41,19 @@ pub fn make(names: &str, log: &Log, config: Value) -> Value {
 pub fn make_with(definition: &str, names: &str, log: &Log, config: Value) -> Value {
     let definition = Definition::read(definition).expect("a definition");
     let query = definition.asked(query(config));
-    let found = report::make_with_definition(names, &definition, &query, |d| d.view(log));
-    found.expect("a report")
+    report::make_with_definition(names, &definition, &query, |d| d.view(log)).expect("a report")
 }
 
 /// Maps the key of each row of a pivot table to a number in its total.
 pub fn rows(pivot: &Value, pointer: &str) -> Value {
-    let rows = list(&pivot["rows"]).iter().zip(list(&pivot["table"]));
-    rows.map(|(row, line)| {
-        let number = line["all"].pointer(pointer).cloned().unwrap_or_default();
-        (row["key"].as_str().expect("a key"), number)
-    })
-    .collect()
+    list(&pivot["rows"])
+        .iter()
+        .zip(list(&pivot["table"]))
+        .map(|(row, line)| {
+            let number = line["all"].pointer(pointer).cloned().unwrap_or_default();
+            (row["key"].as_str().expect("a key"), number)
+        })
+        .collect()
 }
 
 pub fn sum(pivot: &Value) -> &Value {

@@ -120,7 +120,10 @@ async fn run_and_report(plan: &Plan, to: &Path) -> Result<Option<About>> {
 fn commit() -> String {
     let mut git = Command::new("git");
     git.current_dir(binary::workspace()).args(["describe", "--always", "--dirty", "--abbrev=10"]);
-    let commit = git.output().ok().filter(|o| o.status.success());
-    let commit = commit.map(|o| String::from_utf8_lossy(&o.stdout).trim().to_owned());
+    let commit = git
+        .output()
+        .ok()
+        .filter(|o| o.status.success())
+        .map(|o| String::from_utf8_lossy(&o.stdout).trim().to_owned());
     commit.unwrap_or_else(|| "an unknown commit".into())
 }

@@ -308,8 +308,10 @@ fn once(plan: &Plan) -> Result<Ended, String> {
         Ok(Ok(ended)) => Ok(ended),
         Ok(Err(error)) => Err(format!("{error:#}")),
         Err(panic) => {
-            let text = panic.downcast_ref::<String>().map(String::as_str);
-            let text = text.or(panic.downcast_ref::<&str>().copied());
+            let text = panic
+                .downcast_ref::<String>()
+                .map(String::as_str)
+                .or(panic.downcast_ref::<&str>().copied());
             Err(format!("panicked: {}", text.unwrap_or("without words")))
         }
     }

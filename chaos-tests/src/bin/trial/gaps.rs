@@ -214,8 +214,8 @@ async fn one(
     let down = Instant::now();
     until("every shard answers again", ANSWERS, async || {
         let answering = loading.look(|books| {
-            let since = books.acks.iter().rev().take_while(|a| a.at > down);
-            let mut shards: Vec<u32> = since.map(|a| a.shard).collect();
+            let mut shards: Vec<u32> =
+                books.acks.iter().rev().take_while(|a| a.at > down).map(|a| a.shard).collect();
             shards.sort_unstable();
             shards.dedup();
             shards.len()

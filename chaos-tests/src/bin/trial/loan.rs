@@ -56,8 +56,10 @@ pub async fn run(args: &Args) -> Result<bool> {
         "--from is missing: the binary of the version that is upgraded"
     );
     if let Some(from) = &args.from {
-        let version = Command::new(std::path::absolute(from)?).arg("--version").output();
-        let version = version.with_context(|| format!("{} does not run", from.display()))?;
+        let version = Command::new(std::path::absolute(from)?)
+            .arg("--version")
+            .output()
+            .with_context(|| format!("{} does not run", from.display()))?;
         say(format_args!("from {}", String::from_utf8_lossy(&version.stdout).trim()))?;
     }
     say(format_args!(

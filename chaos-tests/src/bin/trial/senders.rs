@@ -56,8 +56,12 @@ pub fn ticking(client: Client, rate: f64, name: &str) -> Load {
 /// Returns the p50 and p99 latency of the signals that were due in a period.
 pub fn times(load: &Load, from: Instant, to: Instant) -> (Duration, Duration) {
     load.look(|books| {
-        let within = books.acks.iter().filter(|ack| ack.due >= from && ack.due < to);
-        let mut times: Vec<Duration> = within.map(|ack| ack.at - ack.due).collect();
+        let mut times: Vec<Duration> = books
+            .acks
+            .iter()
+            .filter(|ack| ack.due >= from && ack.due < to)
+            .map(|ack| ack.at - ack.due)
+            .collect();
         times.sort();
         let at = |part: usize| times.get(times.len() * part / 100).copied().unwrap_or_default();
         (at(50), at(99))

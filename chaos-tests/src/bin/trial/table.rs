@@ -203,8 +203,7 @@ fn median(values: impl Iterator<Item = f64>) -> f64 {
 
 /// The median of each build's rounds.
 fn medians(builds: Vec<Vec<f64>>) -> Vec<f64> {
-    let rounds = builds.into_iter().map(Vec::into_iter);
-    rounds.map(median).collect()
+    builds.into_iter().map(Vec::into_iter).map(median).collect()
 }
 
 async fn measure(part: Part, args: &Args, nodes: usize, page: &mut Page) -> Result<()> {

@@ -30,8 +30,8 @@ pub fn check(history: &History, finals: &Finals) -> Vec<String> {
         let Some((entry, place)) = entry.and_then(|e| Some((e, place_after(e)?))) else {
             continue;
         };
-        let given = attempts.iter().filter(|a| a.answer.recorded().is_some());
-        let ended = given.map(|a| a.ended).min();
+        let ended =
+            attempts.iter().filter(|a| a.answer.recorded().is_some()).map(|a| a.ended).min();
         customers.entry(customer).or_default().push(Placed {
             begun: attempts.iter().map(|a| a.begun).min().unwrap_or_default(),
             ended: ended.unwrap_or(u64::MAX),

@@ -100,8 +100,10 @@ fn of(entries: Vec<TimelineEntry>) -> Finals {
 
 /// A timeline with these signals.
 pub fn finals(ids: &[&str]) -> Finals {
-    let records = ids.iter().enumerate();
-    let each = records.map(|(place, id)| signal(place, id, What::Started(Started::default())));
+    let each = ids
+        .iter()
+        .enumerate()
+        .map(|(place, id)| signal(place, id, What::Started(Started::default())));
     of(each.collect())
 }
 
@@ -144,9 +146,13 @@ pub fn with_timer() -> Finals {
 }
 
 pub fn change_event(finals: &mut Finals, change: impl Fn(&mut Event)) {
-    let entries = finals.timelines.values_mut().flatten();
-    let events = entries.flat_map(|e| &mut e.parts).flat_map(|p| &mut p.events);
-    events.for_each(change);
+    finals
+        .timelines
+        .values_mut()
+        .flatten()
+        .flat_map(|e| &mut e.parts)
+        .flat_map(|p| &mut p.events)
+        .for_each(change);
 }
 
 /// Removes the entries that contain a matching event.

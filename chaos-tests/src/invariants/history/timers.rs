@@ -21,8 +21,12 @@ pub fn check(history: &History, finals: &Finals) -> Vec<String> {
 
 /// The number of timers that fired.
 pub fn fired(finals: &Finals) -> usize {
-    let all = finals.timelines.values().flat_map(|entries| events(entries));
-    all.filter(|(_, _, what)| matches!(what, What::TimerFired(_))).count()
+    finals
+        .timelines
+        .values()
+        .flat_map(|entries| events(entries))
+        .filter(|(_, _, what)| matches!(what, What::TimerFired(_)))
+        .count()
 }
 
 #[cfg(test)]

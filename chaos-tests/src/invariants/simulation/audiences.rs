@@ -144,8 +144,7 @@ impl<'a> Facts<'a> {
     fn holds(&self, condition: Condition, now: Time) -> bool {
         let recent = |kind: &'static str, period: i64| {
             let is_recent = move |at: Time| now.since(at) <= Span::from_seconds(period);
-            let signals = self.signals.iter();
-            signals.filter(move |signal| signal.kind == kind && is_recent(signal.at))
+            self.signals.iter().filter(move |signal| signal.kind == kind && is_recent(signal.at))
         };
         match condition {
             Condition::PlanIsNot(plan) => self.plan.as_ref().is_some_and(|own| own != plan),
@@ -353,8 +352,9 @@ fn dates(timeline: &[Entry], end: &RangeInclusive<Time>) -> Option<String> {
             _ => {}
         }
     }
-    let missed = armed.filter(|due| !has_fired && due < end.start());
-    missed.map(|due| format!("the date {due} never fired"))
+    armed
+        .filter(|due| !has_fired && due < end.start())
+        .map(|due| format!("the date {due} never fired"))
 }
 
 fn counts(observed: &Observed) -> Option<String> {
@@ -376,11 +376,15 @@ fn ceilings(observed: &Observed) -> Vec<String> {
         }
     }
     let per_day = |name: &str| {
-        let mut definitions = observed.audiences.iter().map(|(definition, _)| definition);
-        definitions.find(|d| d.name == name)?.per_day
+        observed
+            .audiences
+            .iter()
+            .map(|(definition, _)| definition)
+            .find(|d| d.name == name)?
+            .per_day
     };
-    let excess = entries.into_iter();
-    excess
+    entries
+        .into_iter()
         .filter(|((name, _), count)| Some(*count) > per_day(name))
         .map(|((name, _), count)| format!("{count} entries into {name} exceed its `per_day`"))
         .collect()

@@ -29,8 +29,7 @@ pub fn check(observed: &Observed, history: &History) -> Vec<String> {
     counts(observed, &mut broken);
     changes(observed, history, &mut broken);
     let number = observed.batch.number;
-    let named = broken.into_iter().map(|what| format!("batch {number}: {what}"));
-    named.collect()
+    broken.into_iter().map(|what| format!("batch {number}: {what}")).collect()
 }
 
 fn listing(observed: &Observed, history: &History, broken: &mut Vec<String>) {
@@ -116,8 +115,8 @@ fn changes(observed: &Observed, history: &History, broken: &mut Vec<String>) {
     for (id, times) in changed.iter().filter(|(_, times)| **times > 1) {
         broken.push(format!("execution {id} was changed {times} times"));
     }
-    let done = observed.results.iter().filter(|r| r.1 == BatchOutcome::Done);
-    let done: BTreeSet<ExecutionId> = done.map(|(id, _)| *id).collect();
+    let done: BTreeSet<ExecutionId> =
+        observed.results.iter().filter(|r| r.1 == BatchOutcome::Done).map(|(id, _)| *id).collect();
     if done.len() != own.len() {
         broken.push(format!("{} are done, but it made {} decisions", done.len(), own.len()));
     }

@@ -104,8 +104,10 @@ impl Operator {
 fn control(common: &Common, number: u64, control: Control) -> bool {
     common.catalog.change(|state| {
         let batch = state.batches.get(number);
-        let changed = batch.and_then(|batch| control.apply(batch, Time(EPOCH)).ok().flatten());
-        changed.map(|batch| state.batches.put(batch)).is_some()
+        batch
+            .and_then(|batch| control.apply(batch, Time(EPOCH)).ok().flatten())
+            .map(|batch| state.batches.put(batch))
+            .is_some()
     })
 }
 
@@ -118,8 +120,8 @@ impl Simulation {
         };
         self.keep_coordinator(&common);
         let state = common.catalog.state();
-        let unfinished = state.batches.all().filter(|batch| !has_ended(batch));
-        let unfinished: Vec<&CatalogBatch> = unfinished.collect();
+        let unfinished: Vec<&CatalogBatch> =
+            state.batches.all().filter(|batch| !has_ended(batch)).collect();
         let is_calm = self.now >= self.plan.fault_phase * 1_000;
         let dice = &mut self.batching.dice;
         for batch in &unfinished {
@@ -183,8 +185,7 @@ impl Simulation {
     }
 
     fn owned_shards(&self) -> Vec<Arc<Shard>> {
-        let groups = self.groups.iter();
-        groups.filter_map(|g| self.owned_shard(*g)).collect()
+        self.groups.iter().filter_map(|g| self.owned_shard(*g)).collect()
     }
 
     fn active_executions(&self) -> BTreeSet<ExecutionId> {
@@ -193,8 +194,10 @@ impl Simulation {
             let state = shard.context.state.lock();
             let slots = state.buckets.iter();
             for bucket in slots.filter_map(|(_, slot)| slot.open().ok().flatten()) {
-                let records = bucket.iter().filter(|record| record.workspace == WORKSPACE);
-                let executions = records.flat_map(|record| &record.executions);
+                let executions = bucket
+                    .iter()
+                    .filter(|record| record.workspace == WORKSPACE)
+                    .flat_map(|record| &record.executions);
                 active.extend(executions.filter(|e| !e.is_ended()).map(|e| e.id(WORKSPACE)));
             }
         }
@@ -204,8 +207,10 @@ impl Simulation {
     /// The batches that have not ended.
     pub(super) fn unfinished_batches(&self, common: &Common) -> Vec<String> {
         let state = common.catalog.state();
-        let unfinished = state.batches.all().filter(|batch| !has_ended(batch));
-        unfinished
+        state
+            .batches
+            .all()
+            .filter(|batch| !has_ended(batch))
             .map(|b| format!("batch {} is still {:?} {}", b.number, b.state(), b.note))
             .collect()
     }

@@ -136,8 +136,8 @@ impl Simulation {
         }
         for request in exchange.take_due(self.now) {
             let stray = request.is_stray.then(|| 1 + self.linking.dice.below(self.plan.nodes));
-            let node = stray.or_else(|| self.owner(request.group));
-            let node = node.and_then(|id| self.nodes.get(&id));
+            let node =
+                stray.or_else(|| self.owner(request.group)).and_then(|id| self.nodes.get(&id));
             let replica = node.and_then(|node| node.replica(request.group));
             if let (Some(node), Some(running)) = (node, replica.as_ref().and_then(|r| r.lead())) {
                 node.spawn((request.handle)(running.shard.clone()));
@@ -191,10 +191,11 @@ impl Simulation {
 
     /// The merges and unlinks that have not finished.
     pub(super) fn unfinished_merges(&self) -> Vec<String> {
-        let shards = self.groups.iter().filter_map(|group| self.owned_shard(*group));
-        let records = shards.flat_map(|shard| audit::linked_records(&*shard).unwrap_or_default());
-        let unfinished = records.filter(|record| record.linking.owes());
-        unfinished
+        self.groups
+            .iter()
+            .filter_map(|group| self.owned_shard(*group))
+            .flat_map(|shard| audit::linked_records(&*shard).unwrap_or_default())
+            .filter(|record| record.linking.owes())
             .map(|record| format!("{} is still {:?}", record.customer.key, record.linking))
             .collect()
     }
@@ -209,9 +210,13 @@ impl Simulation {
             Err(error) => return vec![format!("history can be read: {error}")],
         };
         let books = common.exchange.books();
-        let signals = self.linking.signals.iter();
-        let repeatable = signals.filter(|(family, _)| has_unlinks(*family));
-        let repeatable = repeatable.map(|(_, signal)| signal.id.clone()).collect();
+        let repeatable = self
+            .linking
+            .signals
+            .iter()
+            .filter(|(family, _)| has_unlinks(*family))
+            .map(|(_, signal)| signal.id.clone())
+            .collect();
         self.faults.extend(books.counts);
         let pointers = history.records.iter().filter(|r| r.pointer().is_some());
         self.faults.insert("linked", pointers.count() as u64);

@@ -208,8 +208,11 @@ pub fn key_of(group: GroupId, customer: u64) -> CustomerKey {
 
 /// Extracts the customer's number from the value of their key.
 pub fn customer_of(value: &str) -> u64 {
-    let number = value.rsplit_once('-').map(|(_, number)| number);
-    number.and_then(|n| n.parse().ok()).unwrap_or(u64::MAX)
+    value
+        .rsplit_once('-')
+        .map(|(_, number)| number)
+        .and_then(|n| n.parse().ok())
+        .unwrap_or(u64::MAX)
 }
 
 /// The ID of the customer's last decision on this replica.

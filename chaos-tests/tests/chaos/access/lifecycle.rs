@@ -137,8 +137,7 @@ async fn rotation_loses_no_call_and_revocation_reaches_every_node() -> Result<()
     let rotating = load(shop.clone(), "rotating");
     more(&rotating, 20).await?;
     let hour = Duration::from_secs(3_600);
-    let rotated = admin.rotate_token(&old[..16], hour, TokenLifetime::Default, "test");
-    let new = rotated.await?.secret;
+    let new = admin.rotate_token(&old[..16], hour, TokenLifetime::Default, "test").await?.secret;
     std::fs::write(file.with_extension("new"), &new)?;
     std::fs::rename(file.with_extension("new"), &file)?;
     more(&rotating, 10).await?;

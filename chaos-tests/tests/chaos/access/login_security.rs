@@ -24,10 +24,15 @@ const ADA: &str = "ada@example.com";
 /// The TOTP code that an authenticator app will show `ahead` 30-second steps from now.
 fn app_code(key: &str, ahead: u64) -> Result<String> {
     let alphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZ234567";
-    let values = key.chars().filter_map(|letter| alphabet.find(letter));
-    let bits: String = values.map(|value| format!("{value:05b}")).collect();
-    let bytes = (0..bits.len()).step_by(8).map(|at| u8::from_str_radix(&bits[at..at + 8], 2));
-    let bytes = bytes.collect::<Result<Vec<_>, _>>()?;
+    let bits: String = key
+        .chars()
+        .filter_map(|letter| alphabet.find(letter))
+        .map(|value| format!("{value:05b}"))
+        .collect();
+    let bytes = (0..bits.len())
+        .step_by(8)
+        .map(|at| u8::from_str_radix(&bits[at..at + 8], 2))
+        .collect::<Result<Vec<_>, _>>()?;
     let step = SystemTime::UNIX_EPOCH.elapsed()?.as_secs() / 30 + ahead;
     let key = hmac::Key::new(hmac::HMAC_SHA1_FOR_LEGACY_USE_ONLY, &bytes);
     let tag = hmac::sign(&key, &step.to_be_bytes());

@@ -21,10 +21,12 @@ use tonic_types::StatusExt;
 static REGISTRATIONS: LazyLock<String> = LazyLock::new(|| {
     let node = sojourn_chaos_tests::binary::workspace().join("node");
     let inside = |dir: PathBuf| std::fs::read_dir(dir).into_iter().flatten().flatten();
-    let features = inside(node.clone()).flat_map(|member| inside(member.path().join("src")));
-    let files = features.map(|feature| feature.path().join("register.rs"));
-    let files = files.chain([node.join("runtime/src/http.rs")]);
-    files.flat_map(std::fs::read_to_string).collect()
+    inside(node.clone())
+        .flat_map(|member| inside(member.path().join("src")))
+        .map(|feature| feature.path().join("register.rs"))
+        .chain([node.join("runtime/src/http.rs")])
+        .flat_map(std::fs::read_to_string)
+        .collect()
 });
 
 /// The RPCs that need no credentials. Adding one must be a deliberate decision, so the list is repeated here.
@@ -52,8 +54,7 @@ struct Rpc {
 
 impl Rpc {
     fn permission(&self) -> Option<Permission> {
-        let mut all = Permission::ALL.iter().copied();
-        all.find(|permission| format!("{permission:?}") == self.rule)
+        Permission::ALL.iter().copied().find(|permission| format!("{permission:?}") == self.rule)
     }
 }
 
@@ -80,8 +81,12 @@ fn in_acme(
     name: &str,
     depth: u32,
 ) -> Option<Vec<u8>> {
-    let fields = messages.get(name).filter(|_| depth < 4)?.field.iter();
-    let mut fields = fields.filter(|field| field.label() != Label::Repeated);
+    let mut fields = messages
+        .get(name)
+        .filter(|_| depth < 4)?
+        .field
+        .iter()
+        .filter(|field| field.label() != Label::Repeated);
     let own = fields.clone().find(|field| field.name() == "workspace");
     let (field, value) = match own {
         Some(field) => (field, b"acme".to_vec()),
@@ -96,9 +101,10 @@ fn in_acme(
 fn rpcs() -> Result<Vec<Rpc>> {
     let set = FileDescriptorSet::decode(sojourn_proto::DESCRIPTORS)?;
     let files = || set.file.iter().filter(|f| f.package() == "sojourn.v1");
-    let messages = files().flat_map(|file| &file.message_type);
-    let messages = messages.map(|m| (format!(".sojourn.v1.{}", m.name()), m));
-    let messages = messages.collect::<HashMap<_, _>>();
+    let messages = files()
+        .flat_map(|file| &file.message_type)
+        .map(|m| (format!(".sojourn.v1.{}", m.name()), m))
+        .collect::<HashMap<_, _>>();
     let rules = rules();
     let mut rpcs = Vec::new();
     for service in files().flat_map(|file| &file.service) {
@@ -154,8 +160,11 @@ async fn every_row_holds() -> Result<()> {
     let mut tokens = BTreeMap::new();
     for permission in Permission::ALL {
         let place = if permission.is_cluster_wide() { "*" } else { "acme" };
-        let others = Permission::ALL.iter().filter(|other| *other != permission);
-        let others: Vec<_> = others.map(|other| other.name()).collect();
+        let others: Vec<_> = Permission::ALL
+            .iter()
+            .filter(|other| *other != permission)
+            .map(|other| other.name())
+            .collect();
         let with = guarded.token_with(place, &[permission.name()]).await?;
         let without = guarded.token_with("*", &others).await?;
         tokens.insert(permission.name(), (with, without));
@@ -227,8 +236,11 @@ async fn a_sender_records_opt_outs_but_cannot_manage_the_list() -> Result<()> {
             reason: reason.into(),
             ..Default::default()
         });
-        let response = sender.add_opt_outs(entries.into(), "import").await.ok();
-        let found = response.map(|one| (one.rejected.len(), one.warning.is_empty()));
+        let found = sender
+            .add_opt_outs(entries.into(), "import")
+            .await
+            .ok()
+            .map(|one| (one.rejected.len(), one.warning.is_empty()));
         ensure!(found == (reason != Manual).then_some((1, reason == Unsubscribed)));
     }
     let remove = ["suppression", "remove", "+447700900101"];
@@ -298,8 +310,11 @@ async fn every_route_holds() -> Result<()> {
     });
     ensure!(guarded_routes.count() == routes.len(), "add the new route here");
     for (request, place, permission, body) in routes {
-        let others = Permission::ALL.iter().filter(|other| **other != permission);
-        let others: Vec<_> = others.map(|other| other.name()).collect();
+        let others: Vec<_> = Permission::ALL
+            .iter()
+            .filter(|other| **other != permission)
+            .map(|other| other.name())
+            .collect();
         let without = guarded.token_with("*", &others).await?;
         let with = guarded.token_with(place, &[permission.name()]).await?;
         for (token, expected) in

@@ -71,8 +71,11 @@ async fn the_audit_trail_and_the_login_throttle_see_the_client_behind_a_trusted_
 
     let admin = guarded.admin()?;
     let rows = admin.audit(ListAuditRequest::default()).await?.rows;
-    let invitations = rows.iter().filter(|row| row.operation == "People.Invite");
-    let addresses: BTreeSet<_> = invitations.map(|row| row.address.as_str()).collect();
+    let addresses: BTreeSet<_> = rows
+        .iter()
+        .filter(|row| row.operation == "People.Invite")
+        .map(|row| row.address.as_str())
+        .collect();
     let expected = [STRANGER, "203.0.113.1", "203.0.113.2", "203.0.113.3"];
     assert_eq!(addresses, BTreeSet::from(expected));
 
@@ -87,8 +90,8 @@ async fn the_audit_trail_and_the_login_throttle_see_the_client_behind_a_trusted_
         assert_eq!(guess(at, (PROXY, "203.0.113.1")).await?, 401);
     }
     let spoofed: Vec<_> = (0..8).map(|at| format!("10.0.{at}.1")).collect();
-    let burst = spoofed.iter().enumerate();
-    let burst = burst.map(|(at, address)| guess(at, (STRANGER, address.as_str())));
+    let burst =
+        spoofed.iter().enumerate().map(|(at, address)| guess(at, (STRANGER, address.as_str())));
     assert!(futures::future::try_join_all(burst).await?.contains(&429));
     Ok(())
 }

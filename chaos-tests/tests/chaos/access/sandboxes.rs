@@ -115,9 +115,11 @@ async fn nothing_leaves_a_sandbox_even_when_a_node_is_killed() -> Result<()> {
     settled(&sandbox, "ada").await?;
     let inbox = sandbox.inbox("", 0).await?;
     ensure!(inbox.sandbox && inbox.messages.len() == OUTGOING, "{inbox:?}");
-    let messages = inbox.messages.iter();
-    let kinds: BTreeSet<&str> =
-        messages.map(|m| m.request.as_ref().map_or("email", |r| r.kind.as_str())).collect();
+    let kinds: BTreeSet<&str> = inbox
+        .messages
+        .iter()
+        .map(|m| m.request.as_ref().map_or("email", |r| r.kind.as_str()))
+        .collect();
     let outgoing = ActionKind::ALL.iter().filter(|kind| kind.is_outgoing());
     ensure!(kinds == outgoing.map(|kind| kind.word()).collect::<BTreeSet<_>>(), "{kinds:?}");
     for (to, words) in [

@@ -51,8 +51,7 @@ async fn curl(ca: &Authority, version: &str, address: SocketAddr, path: &str) ->
 }
 
 fn metric(metrics: &str, name: &str) -> Result<f64> {
-    let mut lines = metrics.lines();
-    let value = lines.find_map(|line| line.strip_prefix(name)?.strip_prefix(' '));
+    let value = metrics.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(' '));
     Ok(value.with_context(|| format!("no {name}"))?.parse()?)
 }
 

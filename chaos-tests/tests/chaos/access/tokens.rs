@@ -231,8 +231,9 @@ async fn ids_and_page_tokens_of_one_workspace_find_nothing_in_another() -> Resul
     }
     let id = execution(&acme, &ann, "order").await?.id;
     let task =
-        until("a task exists", WHOLE, async || Ok(acme.tasks("", "", 10).await?.tasks.pop()));
-    let task = task.await?.id;
+        until("a task exists", WHOLE, async || Ok(acme.tasks("", "", 10).await?.tasks.pop()))
+            .await?
+            .id;
 
     let by_id = ExecutionRef::Id(id.clone());
     let command = Command::new("eve", "curious");

@@ -122,10 +122,12 @@ async fn a_deleted_workspace_stops_at_once_and_can_be_restored_for_30_days() -> 
     })
     .await?;
     let (_, metrics) = server.http("/metrics").await?;
-    let counts = metrics.lines().filter(|line| {
-        line.starts_with("sojourn_customers{") || line.starts_with("sojourn_customers ")
-    });
-    let counts = counts.filter_map(|line| line.rsplit(' ').next()?.parse::<u64>().ok());
+    let counts = metrics
+        .lines()
+        .filter(|line| {
+            line.starts_with("sojourn_customers{") || line.starts_with("sojourn_customers ")
+        })
+        .filter_map(|line| line.rsplit(' ').next()?.parse::<u64>().ok());
     ensure!(counts.sum::<u64>() == 1, "only the other workspace's customer remains");
     says(&run(&cli, 1, "workspace create acme").await?, "cannot be reused")?;
     execution(&client, &ada, "trial").await.map(drop)

@@ -116,8 +116,11 @@ async fn webhooks_keep_their_order_when_the_queue_overflows() -> Result<()> {
     let got = arrived(&hook, names.len()).await?;
     let order: Vec<&str> = got.iter().filter_map(|g| g.body["who"].as_str()).collect();
     let first = order.iter().zip(&names).position(|(a, b)| a != b);
-    let around = first.map(|n| order.iter().skip(n.saturating_sub(3)).take(12));
-    let around: Vec<_> = around.into_iter().flatten().collect();
+    let around: Vec<_> = first
+        .map(|n| order.iter().skip(n.saturating_sub(3)).take(12))
+        .into_iter()
+        .flatten()
+        .collect();
     ensure!(first.is_none(), "out of order at {first:?}: {around:?}");
     ensure!(order.len() == names.len(), "each once: {}", order.len());
     Ok(())
@@ -156,12 +159,13 @@ async fn an_open_breaker_allows_one_probe_and_waiting_uses_no_attempts() -> Resu
     let table = String::from_utf8(table.stdout)?;
     ensure!(table.contains("open") && table.contains("503"), "{table}");
     let (_, metrics) = server.http("/metrics").await?;
-    let waiting = metrics.lines().find(|l| {
-        l.starts_with("sojourn_endpoint{")
-            && l.contains("endpoint=\"hook\"")
-            && l.contains("what=\"waiting\"")
-    });
-    let waiting: u64 = waiting
+    let waiting: u64 = metrics
+        .lines()
+        .find(|l| {
+            l.starts_with("sojourn_endpoint{")
+                && l.contains("endpoint=\"hook\"")
+                && l.contains("what=\"waiting\"")
+        })
         .and_then(|l| l.rsplit(' ').next())
         .and_then(|n| n.parse().ok())
         .with_context(|| metrics.clone())?;

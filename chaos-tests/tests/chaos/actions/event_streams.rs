@@ -81,8 +81,7 @@ impl Receiver {
     /// A stream's events in order of arrival, including repeats.
     fn all(&self, stream: &str) -> Vec<Value> {
         let accepted = self.accepted.lock();
-        let own = accepted.iter().filter(|(name, _)| name == stream);
-        own.map(|(_, event)| event.clone()).collect()
+        accepted.iter().filter(|(name, _)| name == stream).map(|(_, event)| event.clone()).collect()
     }
 
     /// Waits for `count` distinct events, and returns them without duplicates.
@@ -93,8 +92,8 @@ impl Receiver {
             let mut seen = BTreeSet::new();
             events.retain(|event| seen.insert(event["id"].to_string()));
             Ok(Some(events).filter(|events| events.len() >= count))
-        });
-        let waited = waited.await;
+        })
+        .await;
         waited.with_context(|| format!("received: {:#?}", self.all(stream)))
     }
 }
@@ -109,8 +108,7 @@ fn summary(event: &Value) -> String {
 }
 
 fn summaries(events: &[Value], who: &str) -> Vec<String> {
-    let own = events.iter().filter(|e| e["customer"]["value"] == who);
-    own.map(summary).collect()
+    events.iter().filter(|e| e["customer"]["value"] == who).map(summary).collect()
 }
 
 /// Waits until a stream's status satisfies `is_wanted`.
@@ -124,8 +122,8 @@ async fn status(
         last = client.event_streams().await?;
         let is_it = |info: &&EventStreamInfo| info.stream.as_ref().is_some_and(|s| s.name == name);
         Ok(last.iter().find(is_it).filter(|i| is_wanted(i)).cloned())
-    });
-    let waited = waited.await;
+    })
+    .await;
     waited.with_context(|| format!("last seen: {last:#?}"))
 }
 
@@ -218,8 +216,7 @@ async fn a_stream_is_filtered_signed_paused_and_rewound() -> Result<()> {
     ensure!(info.erased == 1 && info.last_gap.is_none(), "{info:?}");
     ensure!(sink.all("all") == events && sink.api.bodies_with("erased").is_empty());
 
-    let rewound = client.rewind_event_stream("all", Some(paused_at), "test");
-    rewound.await?;
+    client.rewind_event_stream("all", Some(paused_at), "test").await?;
     status(client, "all", |i| i.lag_ms == 0 && i.delivered == 10).await?;
     ensure!(sink.all("all")[7..] == events[4..]);
     run(cli, 0, "stream rewind all --all").await?;

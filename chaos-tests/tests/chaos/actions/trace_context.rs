@@ -39,8 +39,8 @@ async fn a_trace_follows_its_signal_through_retries_a_crash_and_a_hold() -> Resu
     let down = is_down.clone();
     let crm = MockApi::start(move |_| {
         if down.load(Ordering::Relaxed) { (503, Value::Null) } else { (200, Value::Null) }
-    });
-    let crm = crm.await?;
+    })
+    .await?;
     let mut server = Server::start(Setup::default()).await?;
     let delays = "--backoff-first 100ms --backoff-max 200ms --breaker-failures 1000";
     let put = format!("endpoint put crm --url {} {delays}", crm.url);

@@ -116,8 +116,7 @@ async fn a_delivery_that_fails_holds_up_no_other_round_and_no_other_visit() -> R
     client.put_endpoint(slow, "story").await?;
     publish(&client, WATER).await?;
     let keys = |what: &str| -> BTreeSet<String> {
-        let got = hook.got().into_iter();
-        got.filter(|g| g.body["what"] == what).map(|g| g.key).collect()
+        hook.got().into_iter().filter(|g| g.body["what"] == what).map(|g| g.key).collect()
     };
     let several = async |what: &str| {
         until(what, Duration::from_secs(20), async || Ok((keys(what).len() > 1).then_some(())))

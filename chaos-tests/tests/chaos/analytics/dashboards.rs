@@ -184,8 +184,11 @@ async fn files_are_validated_and_listed_in_order() -> Result<()> {
         ("type: number, unit: kg", "{ suffix: kg }"),
     ] {
         let text = format!("dashboard: a\ncards: [{{ title: T, {card} }}]");
-        let error = client.put_dashboard(&text, None, "test").await.err();
-        let error = error.with_context(|| format!("{card} was accepted"))?;
+        let error = client
+            .put_dashboard(&text, None, "test")
+            .await
+            .err()
+            .with_context(|| format!("{card} was accepted"))?;
         ensure!(error.to_string().contains(cause), "{card}: {error}");
     }
     let broken = "{ dashboard: b, position: -1, cards: [{ title: T, type: number, paths: gone }, { title: U, type: number }] }";

@@ -240,8 +240,8 @@ async fn names_in_other_scripts_and_overlong_names_are_imported_with_titles() ->
     let log = dir.path().join("mixed.csv");
     let long = format!("Pay {}", "!".repeat(500));
     let steps = ["Take Order", "отправить", &long, "Send bill"];
-    let rows = steps.iter().enumerate();
-    let rows = rows.map(|(at, step)| format!("1,{step},2026-03-05T09:0{at}:00Z\n"));
+    let rows =
+        steps.iter().enumerate().map(|(at, step)| format!("1,{step},2026-03-05T09:0{at}:00Z\n"));
     std::fs::write(&log, "Order,Step,Time\n".to_owned() + &rows.collect::<String>())?;
     let log = log.display().to_string();
     let import = ["--json", "signal", "import", "--no-resume", "--paths", "log", &log];

@@ -90,8 +90,7 @@ async fn periods(client: &Client) -> Result<Vec<ExperimentPeriod>> {
 
 /// The customers and goals of each group.
 fn counts(period: &ExperimentPeriod) -> Vec<(usize, usize)> {
-    let groups = period.groups.iter();
-    groups.map(|g| (g.customers as usize, g.goals as usize)).collect()
+    period.groups.iter().map(|g| (g.customers as usize, g.goals as usize)).collect()
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -207,8 +206,7 @@ async fn merged_customers_keep_the_earlier_group() -> Result<()> {
     cli.ends(0, &["identity", "put", "id", "device"]).await?;
     publish(&client, &measured(50)).await?;
     let pick = |name: &str, held_out: bool| {
-        let mut all = names(0..100).into_iter();
-        all.find(|value| is_held_out("default", name, value) == held_out)
+        names(0..100).into_iter().find(|value| is_held_out("default", name, value) == held_out)
     };
     let (device, id) = pick("device", true).zip(pick("id", false)).context("no such customers")?;
     let anonymous = |kind: &str, number: &str| {

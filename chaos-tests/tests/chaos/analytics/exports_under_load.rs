@@ -127,9 +127,10 @@ async fn load(cli: &Cli, directory: &Path, night: usize) -> Result<Vec<Value>> {
 async fn reproduces(directory: &Path, report: &Value, signals: &BTreeSet<String>) -> Result<()> {
     let list = |of: &Value, name: &str| of[name].as_array().cloned().unwrap_or_default();
     let fields = |of: &Value, name: &str, fields: &[&str]| -> BTreeSet<String> {
-        let rows = list(of, name).into_iter();
-        let rows = rows.filter(|row| row["entered"] != 0 && row["count"] != 0);
-        rows.map(|row| Value::from_iter(fields.iter().map(|f| row[*f].clone())).to_string())
+        list(of, name)
+            .into_iter()
+            .filter(|row| row["entered"] != 0 && row["count"] != 0)
+            .map(|row| Value::from_iter(fields.iter().map(|f| row[*f].clone())).to_string())
             .collect()
     };
     for format in FORMATS {
@@ -152,8 +153,8 @@ async fn reproduces(directory: &Path, report: &Value, signals: &BTreeSet<String>
             ensure!(is_equal, "{name}; {context}");
         }
         for stage in list(&found, "stages") {
-            let mut all = list(report, "stages").into_iter();
-            let expected = all.find(|s| s["stage"] == stage["stage"]);
+            let expected =
+                list(report, "stages").into_iter().find(|s| s["stage"] == stage["stage"]);
             let mean = |stage: &Value| stage["mean_seconds"].as_f64().unwrap_or_default();
             let difference = mean(&stage) - mean(&expected.unwrap_or_default());
             ensure!(difference.abs() < 1e-4, "{stage}; {context}");
@@ -187,8 +188,8 @@ async fn duckdb_reproduces_the_report_from_exports_that_were_killed_and_resumed(
     cli.ends(0, &stop.split(' ').collect::<Vec<_>>()).await?;
     until("customers are evicted", WHOLE, async || {
         let (_, metrics) = cluster.node(0).http("/metrics").await?;
-        let mut lines = metrics.lines();
-        let evicted = lines.find_map(|line| line.strip_prefix("sojourn_customers_evicted "));
+        let evicted =
+            metrics.lines().find_map(|line| line.strip_prefix("sojourn_customers_evicted "));
         Ok(evicted.filter(|count| *count != "0").map(drop))
     })
     .await?;

@@ -34,8 +34,7 @@ async fn run(cli: &Cli, line: &str) -> Result<String> {
 async fn check_outputs(cli: &Cli) -> Result<()> {
     let list = run(cli, "execution list --journey invoice").await?;
     let export = run(cli, "export executions --journey invoice --json").await?;
-    let rows = export.lines().flat_map(serde_json::from_str::<Value>);
-    let rows: Vec<Value> = rows.collect();
+    let rows: Vec<Value> = export.lines().flat_map(serde_json::from_str::<Value>).collect();
     for (who, flag, words, in_time) in [
         ("prompt", "goal", "(in time)", json!(true)),
         ("tardy", "goal-late", "(late)", json!(false)),

@@ -52,8 +52,7 @@ async fn paths_are_recorded_from_their_definition_on_and_survive_a_crash() -> Re
 
     let all = report(&client, "journeys", Paths::All).await?;
     let steps = |all: &Value| -> Vec<Value> {
-        let events = all["ann"].as_array().into_iter().flatten();
-        events.map(|event| event[1].clone()).collect()
+        all["ann"].as_array().into_iter().flatten().map(|event| event[1].clone()).collect()
     };
     ensure!(steps(&all) == ["web.clicked", "web.opened", "shop.paid", "web.left"], "{all}");
     let conversion = report(&client, "conversion", Paths::Of("visits")).await?;
@@ -69,8 +68,12 @@ async fn paths_are_recorded_from_their_definition_on_and_survive_a_crash() -> Re
     let mut service = PathsClient::connect(server.url()).await?;
     let request = TracesRequest { workspace: "other".to_owned(), ..TracesRequest::default() };
     let traces = service.traces(request).await?.into_inner();
-    let names = traces.shards.iter().flat_map(|shard| &shard.types);
-    let names: Vec<&String> = names.filter(|name| !name.is_empty()).collect();
+    let names: Vec<&String> = traces
+        .shards
+        .iter()
+        .flat_map(|shard| &shard.types)
+        .filter(|name| !name.is_empty())
+        .collect();
     ensure!(names == ["own.thing"], "{names:?}");
 
     server.kill()?;

@@ -40,8 +40,8 @@ async fn a_chaos_run_violates_no_invariant() -> Result<()> {
     let report = report::markdown(&plan, &outcome, "this work tree");
     ensure!(outcome.worst().is_none(), "{report}");
     // Guard against passing because nothing happened.
-    let acknowledged = outcome.history.attempts.iter();
-    let acknowledged = acknowledged.filter(|a| a.answer.recorded().is_some()).count();
+    let acknowledged =
+        outcome.history.attempts.iter().filter(|a| a.answer.recorded().is_some()).count();
     ensure!(outcome.injected.len() >= 3 && acknowledged >= 100, "{report}");
     Ok(())
 }

@@ -15,8 +15,9 @@ pub async fn reports(node: &Server, level: u8, kinds: &[&str]) -> Result<String>
     let mut text = String::new();
     let agree = until("all agree", WHOLE, async || {
         let (_, metrics) = node.http("/metrics").await?;
-        let counted = metrics.lines().filter(|line| !line.ends_with(" 0"));
-        let found: Vec<&str> = counted
+        let found: Vec<&str> = metrics
+            .lines()
+            .filter(|line| !line.ends_with(" 0"))
             .filter_map(|line| line.strip_prefix("sojourn_problems{kind=\"")?.split('"').next())
             .collect();
         text = format!("{found:?}");

@@ -103,8 +103,12 @@ async fn a_node_that_lost_its_disk_rejoins_with_a_new_id() -> Result<()> {
     until("the new node is active", Duration::from_secs(60), async || {
         let status = cluster.view().await?;
         let state = |id: u64| {
-            let mut nodes = status.nodes.iter().filter_map(|n| n.info.as_ref());
-            nodes.find(|n| n.id == id).map(|n| n.state())
+            status
+                .nodes
+                .iter()
+                .filter_map(|n| n.info.as_ref())
+                .find(|n| n.id == id)
+                .map(|n| n.state())
         };
         let was = state(old);
         ensure!(was == Some(NodeState::Active), "node {old} is {was:?}");

@@ -140,8 +140,7 @@ fn missing(place: &str, then: &serde_json::Value, now: &serde_json::Value) -> Ve
             then.iter().flat_map(of).collect()
         }
         (V::Array(then), V::Array(now)) if then.len() == now.len() => {
-            let both = then.iter().zip(now);
-            both.flat_map(|(then, now)| missing(place, then, now)).collect()
+            then.iter().zip(now).flat_map(|(then, now)| missing(place, then, now)).collect()
         }
         (V::Number(_), V::Number(_)) | (V::String(_), V::String(_)) if passing => Vec::new(),
         (V::Bool(_), V::Bool(_)) if is_release => Vec::new(),
@@ -158,8 +157,7 @@ async fn metrics(server: &Server) -> Result<Vec<String>> {
         .filter(|line| !line.starts_with('#'))
         .filter_map(|line| Some(line.rsplit_once(' ')?.0))
         .map(|name| {
-            let labels = name.split('"').enumerate();
-            let kept = labels.map(|(n, part)| {
+            let kept = name.split('"').enumerate().map(|(n, part)| {
                 // the number of a shard, a bound; or what has been counted since the start
                 let varies = part.parse::<f64>().is_ok()
                     || name.contains("{fate=")

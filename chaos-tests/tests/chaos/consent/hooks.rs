@@ -178,8 +178,12 @@ async fn a_records_address_is_not_an_identifier(client: &Client) -> Result<()> {
             ..Default::default()
         };
         let events = client.preview_hook(sample).await?;
-        let identifiers = events.iter().flat_map(|e| &e.signal).flat_map(|s| &s.identifiers);
-        let found: Vec<_> = identifiers.map(|i| format!("{}={}", i.name, i.value)).collect();
+        let found: Vec<_> = events
+            .iter()
+            .flat_map(|e| &e.signal)
+            .flat_map(|s| &s.identifiers)
+            .map(|i| format!("{}={}", i.name, i.value))
+            .collect();
         ensure!(row[1] == found.join(" "), "{name}: {events:?}");
     }
     Ok(())

@@ -164,8 +164,7 @@ async fn for_each<'a, T>(
     step: impl AsyncFn(Cell<'a>) -> Result<T>,
 ) -> Result<Vec<T>> {
     let steps = stream::iter(cells).map(async |&(person, way, later)| {
-        let done = step((person, way, later)).await;
-        done.with_context(|| format!("{}, then {later:?}", way.name()))
+        step((person, way, later)).await.with_context(|| format!("{}, then {later:?}", way.name()))
     });
     steps.buffer_unordered(AT_ONCE).try_collect().await
 }

@@ -325,8 +325,7 @@ async fn postponed_messages_hold_up_no_other_action_and_expire() -> Result<()> {
     publish(&shop.client, FOLLOWED).await?;
     let subjects = |from: usize| -> Vec<String> {
         let got = shop.relay.got();
-        let mails = got.iter().skip(from);
-        mails.map(|mail| mail.header("Subject")).collect()
+        got.iter().skip(from).map(|mail| mail.header("Subject")).collect()
     };
     for (from, who, within, why) in [
         (0, "ann", "1d", "postponed: waiting for a cap to clear"),

@@ -135,8 +135,8 @@ async fn a_date_fires_once_across_kills() -> Result<()> {
     let warning = until("validating warns", WHOLE, async || {
         let mut all = warnings().await?.into_iter();
         Ok(all.find(|w| w.path == "entry[0].date"))
-    });
-    let warning = warning.await?;
+    })
+    .await?;
     ensure!(warning.warning && warning.line == 4, "{warning:?}");
     says(&warning.message, "a recent `crm.imported` signal")?;
     Ok(())

@@ -69,8 +69,7 @@ async fn has_members(cli: &Cli, name: &str, expected: &[&str]) -> Result<()> {
         let is_counted = last.0["state"] == "ready" && last.0["members"] == expected.len();
         Ok((is_counted && last.1 == expected).then_some(()))
     });
-    let waited = waited.await;
-    waited.with_context(|| format!("expected {expected:?}, found {last:?}"))
+    waited.await.with_context(|| format!("expected {expected:?}, found {last:?}"))
 }
 
 async fn why(cli: &Cli, audience: &str, customer: &str) -> Result<Value> {

@@ -29,8 +29,7 @@ fn id(text: &str) -> Identifier {
 }
 
 fn signal(kind: &str, identifiers: &str) -> Signal {
-    let all = identifiers.split(' ').map(id);
-    all.fold(Signal::new(kind), |s, i| s.customer(i.name, i.value))
+    identifiers.split(' ').map(id).fold(Signal::new(kind), |s, i| s.customer(i.name, i.value))
 }
 
 async fn emit(client: &Client, kind: &str, identifiers: &str) -> Result<Receipt> {
@@ -145,8 +144,8 @@ async fn the_example_crosses_four_applications_on_three_nodes() -> Result<()> {
 
 /// For each new visitor ID, three people sign in concurrently, each with a new phone number too.
 async fn new_identifiers_go_to_one_customer_each(client: &Client) -> Result<()> {
-    let people = (0..24).map(|n| format!("crm_id=c{n} phone=555{n} visitor=b{}", n / 3));
-    let people: Vec<String> = people.collect();
+    let people: Vec<String> =
+        (0..24).map(|n| format!("crm_id=c{n} phone=555{n} visitor=b{}", n / 3)).collect();
     let sent = people.iter().map(|who| emit(client, "web.pricing.viewed", who));
     let receipts = futures::future::try_join_all(sent).await?;
     let asked: Vec<Identifier> = people.iter().flat_map(|who| who.split(' ').map(id)).collect();

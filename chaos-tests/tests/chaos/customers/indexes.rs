@@ -32,8 +32,10 @@ const CUSTOMERS: usize = 560;
 async fn view(client: &Client, filter: ExecutionFilter) -> Result<(Vec<String>, Vec<String>)> {
     let counted = client.count(filter.clone(), true).await?;
     ensure!(!counted.at_least);
-    let stages = counted.stages.iter();
-    let stages = stages.map(|stage| format!("{} {} {}", stage.stage, stage.count, stage.held));
+    let stages = counted
+        .stages
+        .iter()
+        .map(|stage| format!("{} {} {}", stage.stage, stage.count, stage.held));
     let request = ListExecutionsRequest {
         filter: Some(filter),
         order: ExecutionOrder::Entered as i32,

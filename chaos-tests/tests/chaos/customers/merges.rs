@@ -35,8 +35,7 @@ pub fn who(text: &str) -> Identifier {
 /// A signal with identifiers such as `visitor=v1 crm=7`.
 pub fn signal(kind: &str, id: &str, identifiers: &str) -> Signal {
     let bare = Signal::with_id(kind, id).source("test");
-    let identifiers = identifiers.split(' ').map(who);
-    identifiers.fold(bare, |signal, i| signal.customer(&i.name, &i.value))
+    identifiers.split(' ').map(who).fold(bare, |signal, i| signal.customer(&i.name, &i.value))
 }
 
 async fn tell(client: &Client, kind: &str, id: &str, identifiers: &str) -> Result<Receipt> {
@@ -148,8 +147,12 @@ async fn of_two_runs_in_one_stage_the_older_continues_with_the_newer_facts() -> 
         ensure!(by_id(&client, &ends).await?.outcome() == "merged");
     }
     let report = server.commands().json(&["journey", "report", "cart"]).await?;
-    let mut stages = report["stages"].as_array().into_iter().flatten();
-    let open = stages.find(|stage| stage["stage"] == "open").context("a stage")?;
+    let open = report["stages"]
+        .as_array()
+        .into_iter()
+        .flatten()
+        .find(|stage| stage["stage"] == "open")
+        .context("a stage")?;
     ensure!(open["here"] == 2, "{report}");
     Ok(())
 }

@@ -170,8 +170,12 @@ async fn a_kill_and_a_backup_lose_no_signal_execution_or_opt_out() -> Result<()>
     let all = receipts.lock().clone();
     ensure!(check(&client, &all).await? == 2 * pairs);
     let report = cluster.commands().json(&["journey", "report", "visit"]).await?;
-    let stages = report["stages"].as_array().into_iter().flatten();
-    let here: Vec<_> = stages.filter_map(|stage| stage["here"].as_u64()).collect();
+    let here: Vec<_> = report["stages"]
+        .as_array()
+        .into_iter()
+        .flatten()
+        .filter_map(|stage| stage["here"].as_u64())
+        .collect();
     ensure!(here == [0, pairs as u64, 0], "{report}");
     cluster.verify().await?;
     logged(cluster.node(0)).await?;

@@ -111,8 +111,11 @@ async fn check_reminded(client: &Client, number: u64, ids: &[String]) -> Result<
     let all: Vec<wire::Execution> = client.list(Filter::default()).try_collect().await?;
     let reminded = all.iter().filter(|e| e.stage == "reminded");
     ensure!(reminded.clone().all(|e| e.visit == 2), "one moved twice");
-    let done = results.iter().filter(|r| r.outcome() == BatchOutcome::Done);
-    let done: BTreeSet<&String> = done.map(|result| &result.execution).collect();
+    let done: BTreeSet<&String> = results
+        .iter()
+        .filter(|r| r.outcome() == BatchOutcome::Done)
+        .map(|result| &result.execution)
+        .collect();
     ensure!(done == reminded.map(|e| &e.id).collect());
     Ok(())
 }

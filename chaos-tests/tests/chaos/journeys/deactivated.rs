@@ -50,8 +50,7 @@ fn ann_in_steps() -> ExecutionRef {
 }
 
 fn fate(receipt: &Receipt) -> String {
-    let fate = receipt.parts.first().and_then(|p| p.fate.as_ref());
-    fate.map(ToString::to_string).unwrap_or_default()
+    receipt.parts.first().and_then(|p| p.fate.as_ref()).map(ToString::to_string).unwrap_or_default()
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

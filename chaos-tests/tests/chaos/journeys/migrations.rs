@@ -144,8 +144,8 @@ async fn a_share_migrates_the_same_customers_every_time() -> Result<()> {
     }
     publish(&client, SECOND).await?;
     let migration = Migration { share: 50, ..first_to_second() };
-    let plan = client.plan_migration("trial", &migration, ExecutionFilter::default());
-    let planned = plan.await?.executions;
+    let planned =
+        client.plan_migration("trial", &migration, ExecutionFilter::default()).await?.executions;
     ensure!((1..40).contains(&planned), "{planned}");
     let line = "journey migrate trial --from 1 --to 2 --map waiting=trying --share 50 --reason try --yes --wait";
     for _ in 0..2 {

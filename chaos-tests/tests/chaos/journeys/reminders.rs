@@ -60,8 +60,7 @@ async fn set_date(client: &Client, kind: &str, who: &str, starts: i64) -> Result
 
 /// The round number of the next reminder, if one is scheduled.
 fn next_round(execution: &Execution) -> Option<u32> {
-    let mut timers = execution.timers.iter();
-    let timer = timers.find(|timer| timer.kind() == TimerKind::Reminder);
+    let timer = execution.timers.iter().find(|timer| timer.kind() == TimerKind::Reminder);
     timer.map(|timer| timer.round)
 }
 

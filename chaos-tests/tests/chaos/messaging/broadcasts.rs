@@ -101,14 +101,15 @@ async fn until_news(
         last = client.broadcast("news").await.ok();
         Ok(last.clone().filter(|b| wanted(b.state(), b.counts.unwrap_or_default())))
     });
-    let found = found.await;
-    found.with_context(|| format!("{last:?}"))
+    found.await.with_context(|| format!("{last:?}"))
 }
 
 /// Waits until the broadcast has been sent, and returns its counts.
 async fn sent(client: &Client) -> Result<wire::BroadcastCounts> {
-    let ended = until_news(client, "it is sent", |state, _| state == BroadcastState::Sent);
-    ended.await?.counts.context("counts")
+    until_news(client, "it is sent", |state, _| state == BroadcastState::Sent)
+        .await?
+        .counts
+        .context("counts")
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -279,12 +279,14 @@ async fn the_report_counts_each_email_once_and_follows_it_to_a_new_version() -> 
     ] {
         visit(&server, &mails[mail], "GET", kind, agent).await?;
     }
-    let counts = async |version| -> Result<_> {
-        let messages = client.report("order", version).await?.messages.into_iter();
-        let rows = messages
-            .map(|m| format!("{} {} {} {} {}", m.place, m.label, m.sent, m.opened, m.clicked));
-        Ok(rows.collect::<Vec<_>>())
-    };
+    let counts =
+        async |version| -> Result<_> {
+            let rows =
+                client.report("order", version).await?.messages.into_iter().map(|m| {
+                    format!("{} {} {} {} {}", m.place, m.label, m.sent, m.opened, m.clicked)
+                });
+            Ok(rows.collect::<Vec<_>>())
+        };
     let all = counts(None).await?;
     let first = counts(Some(1)).await?;
     ensure!(all == ["stage/placed/enter/1 thanks 4 3 2"], "{all:?}");
@@ -359,8 +361,8 @@ async fn collects_mail(nodes: &str) -> Result<()> {
         let log = std::fs::read_to_string(&log)?;
         let rest = log.split_once(" --server ").map(|(_, rest)| rest);
         Ok(rest.and_then(|rest| Some(rest.split_once(' ')?.0.to_owned())))
-    });
-    let url = url.await?;
+    })
+    .await?;
     let client = Client::connect(&url).await?;
     let cli = Cli::of(&url);
     client.put_template("thanks", THANKS, None, "test").await?;

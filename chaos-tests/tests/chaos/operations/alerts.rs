@@ -85,14 +85,12 @@ async fn alert(client: &Client, id: u64, is_wanted: impl Fn(&Alert) -> bool) -> 
     let found = until(&what, WHOLE, async || {
         last = client.alerts(true).await?;
         let is_settled = |alert: &Alert| {
-            let mut notifications = alert.notifications.iter();
-            notifications.all(|one| one.state() != NotificationState::Pending)
+            alert.notifications.iter().all(|one| one.state() != NotificationState::Pending)
         };
         let found = last.iter().find(|a| a.id == id && is_wanted(a) && is_settled(a));
         Ok(found.cloned())
     });
-    let found = found.await;
-    found.with_context(|| format!("last seen: {last:#?}"))
+    found.await.with_context(|| format!("last seen: {last:#?}"))
 }
 
 fn is_resolved(alert: &Alert) -> bool {
@@ -123,8 +121,7 @@ async fn crash(server: &mut Server) -> Result<Client> {
     let client = server.client()?;
     let after = client.alerts(true).await?;
     let times = |alerts: &[Alert]| -> Vec<_> {
-        let times = alerts.iter().map(|a| (a.id, a.fired_at, a.resolved_at, a.recovering));
-        times.collect()
+        alerts.iter().map(|a| (a.id, a.fired_at, a.resolved_at, a.recovering)).collect()
     };
     ensure!(times(&before) == times(&after), "{before:#?}\n{after:#?}");
     Ok(client)

@@ -106,8 +106,10 @@ pub async fn copy(from: &Cli, to: &Cli) -> Result<BTreeMap<String, String>> {
 fn changes(output: &Value) -> Vec<String> {
     let all = output["changes"].as_array().into_iter().flatten();
     let words = |change: &Value| {
-        let words = ["status", "action", "kind", "name"].map(|key| change[key].as_str());
-        words.map(Option::unwrap_or_default).join(" ")
+        ["status", "action", "kind", "name"]
+            .map(|key| change[key].as_str())
+            .map(Option::unwrap_or_default)
+            .join(" ")
     };
     all.map(words).collect()
 }
@@ -185,8 +187,13 @@ async fn edits_are_kept_and_copied(bench: &Bench) -> Result<()> {
     let add = format!("integration add stripe --url {url} {secrets}");
     bench.run(0, &add).await?;
     let endpoint = async || {
-        let mut all = bench.client.endpoints().await?.into_iter();
-        all.find(|e| e.name == "stripe").context("no endpoint")
+        bench
+            .client
+            .endpoints()
+            .await?
+            .into_iter()
+            .find(|e| e.name == "stripe")
+            .context("no endpoint")
     };
     let rate = endpoint().await?.rate;
     let put = format!("endpoint put stripe --url {url}/v2 --timeout 30s");

@@ -109,8 +109,11 @@ async fn the_sample_company_is_loaded_once_and_stays_alive() -> Result<()> {
     };
     let patient = client.with_deadline(sojourn_client::DEADLINE_MAX);
     for card in patient.run_dashboard(sales).await?.cards {
-        let cells = card.rows.iter().flat_map(|row| &row.cells);
-        let mut cells = cells.flat_map(|cell| cell.terms.iter().chain([cell]));
+        let mut cells = card
+            .rows
+            .iter()
+            .flat_map(|row| &row.cells)
+            .flat_map(|cell| cell.terms.iter().chain([cell]));
         ensure!(cells.any(|cell| cell.records.is_some()), "{card:?}");
     }
     until("an underwriter has a task", PATIENCE, async || {
@@ -163,8 +166,8 @@ async fn a_directory_with_its_own_journeys_gets_no_sample_company() -> Result<()
     dev.env("TMPDIR", folder.path());
     let (dev, client) = start(dev.arg("--journey").arg(own), folder.path()).await?;
     // The suggested journey exists without a clone of the repository.
-    let suggested = dev.log.split(" journey publish '").nth(1);
-    let suggested = suggested.and_then(|rest| rest.split('\'').next());
+    let suggested =
+        dev.log.split(" journey publish '").nth(1).and_then(|rest| rest.split('\'').next());
     let file = folder.path().join(suggested.unwrap_or_default());
     let text = std::fs::read_to_string(file)?;
     ensure!(text.contains("\njourney: welcome\n"), "{text}");

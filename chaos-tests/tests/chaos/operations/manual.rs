@@ -18,8 +18,9 @@ fn without_times(output: &str) -> Vec<&str> {
 async fn the_readme_shows_what_its_commands_print() -> Result<()> {
     let page = std::fs::read_to_string(binary::workspace().join("README.md"))?;
     let block = |start: &str| {
-        let found = page.split("```").find_map(|part| part.strip_prefix(start));
-        found.with_context(|| format!("no block starts with {start:?}"))
+        page.split("```")
+            .find_map(|part| part.strip_prefix(start))
+            .with_context(|| format!("no block starts with {start:?}"))
     };
     let folder = tempfile::tempdir()?;
     std::fs::write(folder.path().join("cart.yaml"), block("yaml\n")?)?;

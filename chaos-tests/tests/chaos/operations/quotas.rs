@@ -53,8 +53,8 @@ async fn until_used(cli: &Cli, quota: &str, used: u64) -> Result<Value> {
     let reached = until(&what, WHOLE, async || {
         last = cli.json(&["workspace", "quota"]).await?["usage"][quota].take();
         Ok((last["used"] == used).then_some(()))
-    });
-    let reached = reached.await;
+    })
+    .await;
     reached.with_context(|| format!("last seen: {last}"))?;
     Ok(last)
 }

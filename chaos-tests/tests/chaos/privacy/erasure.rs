@@ -218,8 +218,12 @@ async fn under_load_with_a_node_away_no_file_or_restore_keeps_the_customer() -> 
                 is_refused(&client, signal).await?;
             }
             let purged = |receipt: &Value| {
-                let nodes = receipt["nodes"].as_array().into_iter().flatten();
-                nodes.filter(|node| node["purged_at"].is_string()).count()
+                receipt["nodes"]
+                    .as_array()
+                    .into_iter()
+                    .flatten()
+                    .filter(|node| node["purged_at"].is_string())
+                    .count()
             };
             let waiting = until_receipt(&cli, &id, |receipt| purged(receipt) == 2).await?;
             ensure!(waiting["state"] == "purging", "{waiting}");

@@ -88,11 +88,15 @@ pub async fn erase(shop: &Shop, arguments: &str) -> Result<Value> {
 }
 
 pub fn keys(found: &Value, relation: &str) -> String {
-    let records = found["records"].as_array().into_iter().flatten();
-    let matching = records.filter(|record| record["relation"] == relation);
-    let keys =
-        matching.map(|record| format!("{}={}", record["key"]["name"], record["key"]["value"]));
-    keys.collect::<Vec<_>>().join(" ").replace('"', "")
+    found["records"]
+        .as_array()
+        .into_iter()
+        .flatten()
+        .filter(|record| record["relation"] == relation)
+        .map(|record| format!("{}={}", record["key"]["name"], record["key"]["value"]))
+        .collect::<Vec<_>>()
+        .join(" ")
+        .replace('"', "")
 }
 
 pub async fn open(setup: Setup) -> Result<(Shop, MockApi)> {

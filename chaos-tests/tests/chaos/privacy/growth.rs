@@ -119,8 +119,10 @@ async fn a_purge_finds_a_customer_and_a_workspace_in_older_tables() -> Result<()
     }
     // A plain byte search works, because LZ4 stores the first occurrence of any text literally.
     let is_on_disk = |word: &str| {
-        let mut files = tables(&server.data()).into_iter().flat_map(std::fs::read);
-        files.any(|bytes| String::from_utf8_lossy(&bytes).contains(word))
+        tables(&server.data())
+            .into_iter()
+            .flat_map(std::fs::read)
+            .any(|bytes| String::from_utf8_lossy(&bytes).contains(word))
     };
     // Erase another customer first, because the purge flushes the remaining rows to table files.
     until_receipt(&cli, &erase(&cli, "id=first").await?, is_complete).await?;

@@ -71,15 +71,15 @@ fn write(folder: &Path, name: &str, rows: &[(i64, &str, impl AsRef<str>)]) -> Re
 }
 
 fn import<'a>(args: &[&'a str]) -> Vec<&'a str> {
-    let command = ["signal", "import"].into_iter().chain(args.iter().copied());
-    command.chain(MAPPING.split(' ')).collect()
+    ["signal", "import"].into_iter().chain(args.iter().copied()).chain(MAPPING.split(' ')).collect()
 }
 
 /// Waits until the relay has the expected messages, each written as `customer subject`, and checks that it has no others.
 async fn expect_mail(relay: &MailRelay, expected: &[&str]) -> Result<()> {
     let found = until("the messages arrive", PATIENCE, async || {
-        let got = relay.got().into_iter();
-        let mut got: Vec<String> = got
+        let mut got: Vec<String> = relay
+            .got()
+            .into_iter()
             .map(|mail| {
                 format!("{} {}", mail.to.replace("@example.org", ""), mail.header("Subject"))
             })
@@ -291,8 +291,10 @@ fn stages(report: &serde_json::Value) -> Result<Vec<String>> {
 /// Runs a command on a pseudo-terminal, with `script` from util-linux, and types `answer`.
 async fn on_terminal(cli: &Cli, args: &[&str], answer: &str) -> Result<(Option<i32>, String)> {
     let command = cli.command(args)?;
-    let words = std::iter::once(command.get_program()).chain(command.get_args());
-    let words: Vec<String> = words.map(|word| format!("'{}'", word.display())).collect();
+    let words: Vec<String> = std::iter::once(command.get_program())
+        .chain(command.get_args())
+        .map(|word| format!("'{}'", word.display()))
+        .collect();
     let (input, mut keys) = std::io::pipe()?;
     keys.write_all(answer.as_bytes())?;
     let mut script = Command::new("script");

@@ -51,8 +51,12 @@ fn read(preset: &str, file: &str) -> Result<String> {
 }
 
 fn headers(signed: &Value) -> Vec<(&str, &str)> {
-    let all = signed.as_object().into_iter().flatten();
-    all.filter_map(|(name, value)| Some((name.as_str(), value.as_str()?))).collect()
+    signed
+        .as_object()
+        .into_iter()
+        .flatten()
+        .filter_map(|(name, value)| Some((name.as_str(), value.as_str()?)))
+        .collect()
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -101,8 +101,7 @@ async fn an_event_about_a_record_reaches_its_customer_once_through_any_node() ->
     cluster.whole(3).await?;
     let kept = keeps(&cli, "shop", 1, 0).await?;
     says(&kept.to_string(), "the customer of order 17 has not been determined")?;
-    let urls = (0..3).map(|place| at(cluster.node(place), &shop));
-    let urls = urls.collect::<Result<Vec<_>>>()?;
+    let urls = (0..3).map(|place| at(cluster.node(place), &shop)).collect::<Result<Vec<_>>>()?;
     expect(&urls[1], order(2, "ann", 17, 0), json!({ "accepted": 1 })).await?;
     keeps(&cli, "shop", 0, 0).await?;
     reaches(&client, "ann", "one").await?;
@@ -171,8 +170,11 @@ async fn records_follow_a_merge_and_vanish_with_an_erasure_even_from_a_backup() 
     cli.ends(0, &erase).await?;
     let recorded = server.scratch().join("backups/erasures");
     until("the backup location has the erasure", PATIENCE, async || {
-        let files = std::fs::read_dir(&recorded).into_iter().flatten().flatten();
-        let mut names = files.map(|file| file.file_name().to_string_lossy().into_owned());
+        let mut names = std::fs::read_dir(&recorded)
+            .into_iter()
+            .flatten()
+            .flatten()
+            .map(|file| file.file_name().to_string_lossy().into_owned());
         Ok(names.find(|name| name.bytes().all(|b| b.is_ascii_hexdigit())))
     })
     .await?;

@@ -53,8 +53,10 @@ async fn basic_authentication_is_checked_and_hidden(bench: &Bench) -> Result<()>
         response.with_status(status).context(credentials)?;
     }
     let signals = crate::support::senders::received(&bench.client, "app").await?;
-    let data = signals.iter().map(|s| serde_json::from_slice(&s.data));
-    let data = data.collect::<Result<Vec<Value>, _>>()?;
+    let data = signals
+        .iter()
+        .map(|s| serde_json::from_slice(&s.data))
+        .collect::<Result<Vec<Value>, _>>()?;
     let mut headers = data.iter().filter_map(|data| data.get("authorization"));
     ensure!(headers.clone().count() > 0 && headers.all(|header| header == "[hidden]"));
     Ok(())

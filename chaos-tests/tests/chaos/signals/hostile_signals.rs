@@ -44,10 +44,14 @@ pub fn violation(status: &tonic::Status, field: &str) -> Result<String> {
         status.code(),
         status.message()
     );
-    let found = status.get_details_bad_request();
-    let found = found.with_context(|| format!("no field is named: {}", status.message()))?;
-    let one = found.field_violations.iter().find(|v| v.field.starts_with(field));
-    let one = one.with_context(|| format!("no violation of {field}: {found:?}"))?;
+    let found = status
+        .get_details_bad_request()
+        .with_context(|| format!("no field is named: {}", status.message()))?;
+    let one = found
+        .field_violations
+        .iter()
+        .find(|v| v.field.starts_with(field))
+        .with_context(|| format!("no violation of {field}: {found:?}"))?;
     ensure!(
         !one.description.is_empty() && one.description.len() < 1_000,
         "its text is readable: {:?}",

@@ -239,8 +239,11 @@ async fn the_examples_of_the_api_guide_work() -> Result<()> {
     assert_eq!(sent, "grace accepted\nalan accepted\ngrace duplicate\n");
 
     let listed = run("js", "node", &["--input-type=module", "-e"]).await?;
-    let without_stage = listed.lines().filter_map(|line| line.rsplit_once(' '));
-    let mut customers: Vec<_> = without_stage.map(|(customer, _)| customer).collect();
+    let mut customers: Vec<_> = listed
+        .lines()
+        .filter_map(|line| line.rsplit_once(' '))
+        .map(|(customer, _)| customer)
+        .collect();
     customers.sort_unstable();
     let expected = ["ada@example.com pro", "alan@example.com free", "grace@example.com free"];
     assert_eq!(customers, expected);

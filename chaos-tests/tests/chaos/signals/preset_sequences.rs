@@ -131,14 +131,14 @@ async fn vendor_signals(bench: &Bench, preset: &str) -> Result<Vec<Signal>> {
 }
 
 async fn check_signals(bench: &Bench, preset: &str, expected: &[Value]) -> Result<()> {
-    let expected = expected.iter().map(text);
-    let expected = expected.map(|line| line.split_once(" /").unwrap_or((line, "")));
+    let expected =
+        expected.iter().map(text).map(|line| line.split_once(" /").unwrap_or((line, "")));
     // An event that arrived before the vendor's record that it refers to is delivered later, in the background.
     let arrived = until(preset, Duration::from_secs(20), async || {
         let signals = vendor_signals(bench, preset).await?;
         Ok((signals.len() >= expected.len()).then_some(()))
-    });
-    let arrived = arrived.await;
+    })
+    .await;
     let signals = vendor_signals(bench, preset).await?;
     let mut found: Vec<String> = signals.iter().map(heading).collect();
     let mut headings: Vec<&str> = expected.clone().map(|(heading, _)| heading).collect();
@@ -205,8 +205,12 @@ async fn every_event_reaches_its_customer_in_either_order() -> Result<()> {
                 let url = text(&requests[&name]["url"]);
                 let body = signed.body(&name);
                 let headers = [&one["headers"], &signed.output["headers"][&name]];
-                let headers = headers.into_iter().filter_map(Value::as_object).flatten();
-                let headers: Vec<_> = headers.map(|(k, v)| (k.as_str(), text(v))).collect();
+                let headers: Vec<_> = headers
+                    .into_iter()
+                    .filter_map(Value::as_object)
+                    .flatten()
+                    .map(|(k, v)| (k.as_str(), text(v)))
+                    .collect();
                 for _retry in 0..2 {
                     let response = request("POST", url, &headers, body.as_bytes()).await?;
                     response.with_status(200).context(name.clone())?;
@@ -216,9 +220,11 @@ async fn every_event_reaches_its_customer_in_either_order() -> Result<()> {
             checked.context(format!("{preset} {order}"))?;
         }
         let listed = bench.client.suppressions(Default::default()).await?;
-        let listed = listed.suppressions.iter();
-        let listed: BTreeSet<_> =
-            listed.map(|entry| format!("{} {:?}", entry.address, entry.reason())).collect();
+        let listed: BTreeSet<_> = listed
+            .suppressions
+            .iter()
+            .map(|entry| format!("{} {:?}", entry.address, entry.reason()))
+            .collect();
         let expected: BTreeSet<_> = all("suppressed").map(str::to_owned).collect();
         ensure!(listed == expected, "{order}: {listed:#?}");
     }

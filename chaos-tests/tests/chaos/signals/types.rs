@@ -21,8 +21,8 @@ stages:
 "#;
 
 async fn received(client: &Client) -> Result<Vec<String>> {
-    let types = client.signal_types(None).await?.types.into_iter();
-    let types = types.filter(|seen| seen.last_seen.is_some());
+    let types =
+        client.signal_types(None).await?.types.into_iter().filter(|seen| seen.last_seen.is_some());
     Ok(types.map(|seen| seen.r#type).collect())
 }
 
@@ -106,8 +106,12 @@ async fn every_node_shows_the_signals_of_all_even_after_one_is_lost() -> Result<
         Ok(all.then_some(feed))
     })
     .await?;
-    let signals = feed.signals.into_iter().filter_map(|recent| recent.signal);
-    let in_feed: BTreeSet<String> = signals.map(|signal| signal.r#type).collect();
+    let in_feed: BTreeSet<String> = feed
+        .signals
+        .into_iter()
+        .filter_map(|recent| recent.signal)
+        .map(|signal| signal.r#type)
+        .collect();
     ensure!(Vec::from_iter(in_feed) == kinds);
 
     send(&client, signal("t.10", &customer("late"), "2")).await?;

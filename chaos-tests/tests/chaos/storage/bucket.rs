@@ -45,8 +45,8 @@ pub async fn serve(
 /// ListObjectsV2 with the delimiter `/`.
 fn list(objects: &BTreeMap<String, Bytes>, uri: &Uri) -> String {
     let mut query = uri.query().unwrap_or_default().split('&');
-    let prefix = query.find_map(|pair| pair.strip_prefix("prefix="));
-    let prefix = prefix.unwrap_or_default().replace("%2F", "/");
+    let prefix =
+        query.find_map(|pair| pair.strip_prefix("prefix=")).unwrap_or_default().replace("%2F", "/");
     let entries = objects.iter().filter_map(|(key, object)| {
         Some(match key.strip_prefix(&prefix)?.split_once('/') {
             Some((folder, _)) => {

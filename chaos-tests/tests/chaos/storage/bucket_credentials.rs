@@ -29,8 +29,12 @@ type Used = Arc<Mutex<BTreeSet<String>>>;
 
 /// Middleware that adds mocks of the container agent and the metadata service to the bucket's server.
 async fn platform(State(used): State<Used>, request: Request, bucket: Next) -> Response {
-    let authorization = request.headers().get("authorization");
-    let authorization = authorization.and_then(|v| v.to_str().ok()).unwrap_or_default().to_owned();
+    let authorization = request
+        .headers()
+        .get("authorization")
+        .and_then(|v| v.to_str().ok())
+        .unwrap_or_default()
+        .to_owned();
     let path = request.uri().path().to_owned();
     if path.starts_with("/ours") {
         let key = authorization.split(['=', '/']).nth(1).unwrap_or_default();

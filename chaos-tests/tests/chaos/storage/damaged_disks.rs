@@ -51,8 +51,8 @@ impl Trial {
 
     async fn place_of(&self, role: Role) -> Result<usize> {
         let owner =
-            until("the shard has an owner", WHOLE, async || Ok(self.cluster.owners().await?[0]));
-        let owner = owner.await?;
+            until("the shard has an owner", WHOLE, async || Ok(self.cluster.owners().await?[0]))
+                .await?;
         Ok(match role {
             Role::Owner => owner,
             Role::Follower => (owner + 1) % 3,

@@ -23,8 +23,7 @@ stages:
 
 async fn awake(server: &Server) -> Result<usize> {
     let (_, text) = server.http("/metrics").await?;
-    let mut lines = text.lines();
-    let value = lines.find_map(|line| line.strip_prefix("sojourn_customers_active "));
+    let value = text.lines().find_map(|line| line.strip_prefix("sojourn_customers_active "));
     Ok(value.context("the metric is missing")?.parse()?)
 }
 

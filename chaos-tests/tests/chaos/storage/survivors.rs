@@ -42,8 +42,12 @@ async fn a_restore_from_three_of_five_nodes_has_every_acknowledged_signal() -> R
 
     // Lose two voters of shard 0. Its owner survives, and has everything that it acknowledged.
     let shard = cluster.view().await?.shards.remove(0);
-    let followers = shard.voters.iter().filter(|node| **node != shard.owner);
-    let lost: Vec<usize> = followers.map(|node| cluster.place_of(*node)).collect::<Result<_>>()?;
+    let lost: Vec<usize> = shard
+        .voters
+        .iter()
+        .filter(|node| **node != shard.owner)
+        .map(|node| cluster.place_of(*node))
+        .collect::<Result<_>>()?;
     // Stop them all at once, so that no shard changes its owner.
     (0..5).try_for_each(|place| cluster.kill(place))?;
 

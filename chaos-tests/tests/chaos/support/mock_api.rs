@@ -24,8 +24,7 @@ pub struct Request {
 
 impl Request {
     pub fn header(&self, name: &str) -> &str {
-        let value = self.headers.get(name).and_then(|v| v.to_str().ok());
-        value.unwrap_or_default()
+        self.headers.get(name).and_then(|v| v.to_str().ok()).unwrap_or_default()
     }
 }
 
@@ -68,8 +67,7 @@ impl MockApi {
     /// The bodies so far that contain `text`.
     pub fn bodies_with(&self, text: &str) -> Vec<String> {
         let all = self.requests.lock();
-        let found = all.iter().filter(|r| r.body.contains(text));
-        found.map(|r| r.body.clone()).collect()
+        all.iter().filter(|r| r.body.contains(text)).map(|r| r.body.clone()).collect()
     }
 
     /// Waits for at least `count` requests whose method and path contain `part`.

@@ -46,8 +46,8 @@ pub async fn request(
     headers: &[(&str, &str)],
     body: &[u8],
 ) -> Result<Response> {
-    let target = url.strip_prefix("http://").and_then(|u| u.split_once('/'));
-    let (host, path) = target.context("not an http URL")?;
+    let (host, path) =
+        url.strip_prefix("http://").and_then(|u| u.split_once('/')).context("not an http URL")?;
     let mut head = format!("{method} /{path} HTTP/1.1\r\nhost: {host}\r\nconnection: close\r\n");
     for (name, value) in headers {
         head.push_str(&format!("{name}: {value}\r\n"));
@@ -97,9 +97,13 @@ pub async fn use_types(client: &Client, types: &[&str]) -> Result<()> {
 /// The latest signals of a hook, without duplicates.
 pub async fn received(client: &Client, hook: &str) -> Result<Vec<Signal>> {
     let latest = ListRecentSignalsRequest { limit: 200, ..Default::default() };
-    let recent = client.recent_signals(latest).await?.signals.into_iter();
-    let first = recent.filter(|one| one.receipt.as_ref().is_some_and(|r| !r.duplicate));
-    let signals = first.filter_map(|one| one.signal);
+    let signals = client
+        .recent_signals(latest)
+        .await?
+        .signals
+        .into_iter()
+        .filter(|one| one.receipt.as_ref().is_some_and(|r| !r.duplicate))
+        .filter_map(|one| one.signal);
     let source = format!("hook-{hook}");
     Ok(signals.filter(|signal| signal.source == source).collect())
 }
@@ -107,8 +111,7 @@ pub async fn received(client: &Client, hook: &str) -> Result<Vec<Signal>> {
 /// Each signal as `type name=value …`, sorted.
 pub fn described(signals: &[Signal]) -> Vec<String> {
     let describe = |signal: &Signal| {
-        let identifiers = signal.identifiers.iter();
-        let identifiers = identifiers.map(|i| format!(" {}={}", i.name, i.value));
+        let identifiers = signal.identifiers.iter().map(|i| format!(" {}={}", i.name, i.value));
         format!("{}{}", signal.r#type, identifiers.collect::<String>())
     };
     let mut all: Vec<String> = signals.iter().map(describe).collect();

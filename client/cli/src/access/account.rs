@@ -123,8 +123,7 @@ pub(crate) async fn run(
             saved(&client, response, if disabled { "disabled" } else { "enabled" }, output).await;
         }
         AccountCommand::Delete(named) => {
-            let response = client.delete_account(&named.name, named.actor.name());
-            let response = response.await?;
+            let response = client.delete_account(&named.name, named.actor.name()).await?;
             if !response.deleted {
                 return Err(missing(&client, &named.name));
             }
@@ -141,8 +140,7 @@ pub(crate) async fn run(
 
 async fn find(client: &Client, name: &str) -> Result<ServiceAccount, CliError> {
     let accounts = client.accounts().await.map_err(CliError::reading)?;
-    let found = accounts.into_iter().find(|account| account.name == name);
-    found.ok_or_else(|| missing(client, name))
+    accounts.into_iter().find(|account| account.name == name).ok_or_else(|| missing(client, name))
 }
 
 fn missing(client: &Client, name: &str) -> CliError {
@@ -221,8 +219,8 @@ fn print(account: &ServiceAccount, output: &mut Output) {
 }
 
 fn to_json(account: &ServiceAccount) -> Value {
-    let grants = account.grants.iter();
-    let grants = grants.map(|g| json!({ "workspace": g.workspace, "profile": g.profile }));
+    let grants =
+        account.grants.iter().map(|g| json!({ "workspace": g.workspace, "profile": g.profile }));
     json!({
         "id": account.id,
         "name": account.name,

@@ -62,8 +62,11 @@ pub(crate) async fn run(
         }
         ProfileCommand::Show { name } => {
             let mut all = client.profiles().await.map_err(CliError::reading)?;
-            let profile = all.profiles.iter().find(|profile| profile.name == name);
-            let profile = profile.ok_or_else(|| missing(&name))?;
+            let profile = all
+                .profiles
+                .iter()
+                .find(|profile| profile.name == name)
+                .ok_or_else(|| missing(&name))?;
             if output.json() {
                 output.value(&to_json(profile));
             } else {
@@ -120,8 +123,8 @@ fn list(profiles: &[Profile], output: &mut Output) {
 
 fn permissions(permissions: &[PermissionInfo], output: &mut Output) {
     if output.json() {
-        let all = permissions.iter();
-        let all = all
+        let all = permissions
+            .iter()
             .map(|p| json!({ "name": p.name, "description": p.description, "cluster": p.cluster }));
         return output.value(&all.collect());
     }

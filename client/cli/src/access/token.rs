@@ -130,14 +130,13 @@ pub(crate) async fn run(
             let account = new.account.unwrap_or_default();
             let name = new.name.unwrap_or_default();
             let lifetime = new.expires.unwrap_or_default();
-            let created = client.create_token(&account, &name, scope, lifetime, new.actor.name());
-            let created = created.await?;
+            let created =
+                client.create_token(&account, &name, scope, lifetime, new.actor.name()).await?;
             reveal(&created.token.unwrap_or_default(), &created.secret, output);
         }
         TokenCommand::Rotate { id, overlap, expires, actor } => {
             let lifetime = expires.unwrap_or_default();
-            let rotated = client.rotate_token(&id, overlap, lifetime, actor.name());
-            let rotated = rotated.await?;
+            let rotated = client.rotate_token(&id, overlap, lifetime, actor.name()).await?;
             reveal(&rotated.token.unwrap_or_default(), &rotated.secret, output);
             let until = time_or_never(rotated.old.and_then(|old| old.expires_at));
             output.talk(format_args!("the old token {id} is valid until {until}"));

@@ -37,8 +37,8 @@ fn recipient(to: &AlertRecipient) -> String {
     if to.endpoint.is_empty() {
         return to.email.clone();
     }
-    let inputs = to.inputs.iter().map(|(name, value)| format!(" {name}={value:?}"));
-    let inputs: String = inputs.collect();
+    let inputs: String =
+        to.inputs.iter().map(|(name, value)| format!(" {name}={value:?}")).collect();
     let text = format!("endpoint {} {}{inputs}", to.endpoint, to.operation);
     text.trim_end().to_owned()
 }
@@ -162,8 +162,11 @@ pub(super) fn settings(response: &AlertSettingsResponse, output: &mut Output) {
     }
     let mut rules = table(["kind", "subject", "threshold", "period", "state"]);
     for default in &defaults.rules {
-        let of_kind = own.rules.iter().filter(|rule| rule.kind == default.kind);
-        let (general, specific): (Vec<_>, Vec<_>) = of_kind.partition(|r| r.subject.is_empty());
+        let (general, specific): (Vec<_>, Vec<_>) = own
+            .rules
+            .iter()
+            .filter(|rule| rule.kind == default.kind)
+            .partition(|r| r.subject.is_empty());
         let mut all = general.first().map_or(default, |rule| *rule).clone();
         all.threshold = set(all.threshold).unwrap_or(default.threshold);
         all.period_seconds = set(all.period_seconds).unwrap_or(default.period_seconds);

@@ -27,11 +27,13 @@ pub(super) fn find(
         }
     }
     let is_changed = |kind: Kind, name: &str| {
-        let mut all = plan.changes.iter();
-        all.any(|change| change.kind == kind.word() && change.name == name)
+        plan.changes.iter().any(|change| change.kind == kind.word() && change.name == name)
     };
-    let mut creations = plan.changes.iter().filter(|change| change.action == Some(Action::Create));
-    let adds_journey = creations.any(|change| change.kind == Kind::Journey.word());
+    let adds_journey = plan
+        .changes
+        .iter()
+        .filter(|change| change.action == Some(Action::Create))
+        .any(|change| change.kind == Kind::Journey.word());
     for (key, (object, state)) in &remote.objects {
         let name = &object.name;
         match local.get(key) {

@@ -26,8 +26,7 @@ fn read_secret(node: Node) -> Parsed<(String, String)> {
         })
     });
     // The message quotes nothing, in case the author has written the secret itself.
-    let location = location.ok().flatten();
-    let location = location.filter(|(env, file)| env.is_empty() != file.is_empty());
+    let location = location.ok().flatten().filter(|(env, file)| env.is_empty() != file.is_empty());
     location.ok_or_else(|| {
         let message = "expected the secret's location on the server, as `{ stored: NAME }`, `{ file: PATH }` or `{ env: NAME }`";
         yaml::error_at(line, column, message)
@@ -58,8 +57,8 @@ fn write_credentials(credentials: &[v1::EndpointCredential]) -> Yaml {
 fn read_milliseconds(node: Node) -> Parsed<u32> {
     converted(node, |text| {
         let ms = u32::try_from(args::duration(text)?.as_millis()).ok();
-        let ms = ms.filter(|ms| *ms > 0);
-        ms.ok_or_else(|| "expected a duration above 0 and of at most 49 days".to_owned())
+        ms.filter(|ms| *ms > 0)
+            .ok_or_else(|| "expected a duration above 0 and of at most 49 days".to_owned())
     })
 }
 

@@ -9,8 +9,7 @@ const COMPARISONS: usize = 4_000_000;
 fn marked<'a>(old: &[&'a str], new: &[&'a str]) -> Vec<(char, &'a str)> {
     let is_same = |(a, b): &(&&str, &&str)| a == b;
     let head = old.iter().zip(new).take_while(is_same).count();
-    let ends = old[head..].iter().rev().zip(new[head..].iter().rev());
-    let tail = ends.take_while(is_same).count();
+    let tail = old[head..].iter().rev().zip(new[head..].iter().rev()).take_while(is_same).count();
     let from = &old[head..old.len() - tail];
     let to = &new[head..new.len() - tail];
 

@@ -22,8 +22,7 @@ pub(super) fn split_name(path: &str) -> (&str, String) {
 
 fn kind_of_folder(name: &str) -> Option<Kind> {
     let name = name.to_lowercase();
-    let mut kinds = Kind::ALL.into_iter();
-    kinds.find(|kind| kind.folder() == Some(name.as_str()))
+    Kind::ALL.into_iter().find(|kind| kind.folder() == Some(name.as_str()))
 }
 
 /// The kind of object that a path holds, if it holds any.
@@ -74,8 +73,9 @@ impl Scan<'_> {
         if folder.matches('/').count() > DEPTH {
             return Err(failed(format!("folders nest deeper than {DEPTH} levels")));
         }
-        let entries = std::fs::read_dir(&place).and_then(Iterator::collect::<Result<Vec<_>, _>>);
-        let mut entries = entries.map_err(|e| failed(format!("cannot read the directory: {e}")))?;
+        let mut entries = std::fs::read_dir(&place)
+            .and_then(Iterator::collect::<Result<Vec<_>, _>>)
+            .map_err(|e| failed(format!("cannot read the directory: {e}")))?;
         entries.sort_by_key(std::fs::DirEntry::file_name);
         for entry in entries {
             let name = entry.file_name().to_string_lossy().into_owned();

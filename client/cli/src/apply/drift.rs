@@ -140,8 +140,12 @@ pub(super) fn find(
                 kind => kind.is_prunable() && !local.contains_key(&key),
             })
     };
-    let pruned = live.keys().chain(records.keys()).filter(is_pruned);
-    let mut wanted: Fingerprints = pruned.map(|id| (id.clone(), String::new())).collect();
+    let mut wanted: Fingerprints = live
+        .keys()
+        .chain(records.keys())
+        .filter(is_pruned)
+        .map(|id| (id.clone(), String::new()))
+        .collect();
     for (key, object) in local {
         let mut object = object.completed(remote.objects.get(key).map(|found| &found.0));
         if let Some(stored) = plan.stored.get(key) {
@@ -182,9 +186,10 @@ fn last_edit(records: &Records, kind: Kind, name: &str) -> Option<(String, i64)>
         Kind::Integration => vec![kind, Kind::Endpoint, Kind::Hook],
         _ => vec![kind],
     };
-    let edits =
-        kinds.into_iter().filter_map(|kind| records.get(&format!("{}/{name}", kind.word())));
-    let last = edits.max_by_key(|record| record.edited_at)?;
+    let last = kinds
+        .into_iter()
+        .filter_map(|kind| records.get(&format!("{}/{name}", kind.word())))
+        .max_by_key(|record| record.edited_at)?;
     (!last.editor.is_empty()).then(|| (last.editor.clone(), last.edited_at))
 }
 

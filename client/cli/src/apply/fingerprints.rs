@@ -45,10 +45,12 @@ pub(super) fn of(object: &Object) -> Fingerprints {
             });
             parts.into()
         }
-        content => {
-            let tests = object.stored_tests().map(|tests| part(TESTS, &name, tests, ""));
-            tests.into_iter().chain([part(kind.word(), &name, &content.render(), "{}\n")]).collect()
-        }
+        content => object
+            .stored_tests()
+            .map(|tests| part(TESTS, &name, tests, ""))
+            .into_iter()
+            .chain([part(kind.word(), &name, &content.render(), "{}\n")])
+            .collect(),
     }
 }
 

@@ -178,9 +178,11 @@ impl Object {
         let (Kind::Template, Content::Text(text)) = (self.kind, &self.content) else {
             return false;
         };
-        let lines = text.trim_start().lines();
-        let headers = lines.take_while(|line| !line.trim().is_empty());
-        let mut names = headers.filter_map(|line| line.split_once(':'));
+        let mut names = text
+            .trim_start()
+            .lines()
+            .take_while(|line| !line.trim().is_empty())
+            .filter_map(|line| line.split_once(':'));
         !names.any(|(name, _)| name.trim().eq_ignore_ascii_case("subject"))
     }
 

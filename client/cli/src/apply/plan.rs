@@ -63,9 +63,7 @@ impl Change {
     pub fn problems(&self, reply: Reply) -> Vec<Problem> {
         let own = reply.problems.into_iter().map(|one| (&self.path, one));
         let of_tests = reply.test_problems.into_iter().map(|one| (&self.tests, one));
-        let located =
-            own.chain(of_tests).map(|(path, detail)| Problem { path: path.clone(), detail });
-        located.collect()
+        own.chain(of_tests).map(|(path, detail)| Problem { path: path.clone(), detail }).collect()
     }
 
     pub fn failure(&self, why: impl std::fmt::Display) -> Problem {
@@ -257,8 +255,11 @@ impl Planner<'_> {
     }
 
     fn delete_others(&mut self, local: &Objects) {
-        let all = self.remote.objects.iter();
-        let others = all.filter(|(key, _)| key.0.is_prunable() && !local.contains_key(*key));
+        let others = self
+            .remote
+            .objects
+            .iter()
+            .filter(|(key, _)| key.0.is_prunable() && !local.contains_key(*key));
         let mut others = Vec::from_iter(others.map(|(_, (object, _))| object));
         // Delete an object before the objects that it uses, and a language variant before its default template.
         others.sort_by_key(|one| (Reverse(one.kind), one.is_layout(), !one.name.contains('.')));

@@ -43,8 +43,7 @@ pub(crate) async fn run(
         );
     }
     let client = global.client().await?;
-    let remote = remote::read(&client, &Kind::ALL.into()).await;
-    let remote = remote.map_err(CliError::reading)?;
+    let remote = remote::read(&client, &Kind::ALL.into()).await.map_err(CliError::reading)?;
 
     let mut files = Vec::new();
     let mut exit = Exit::Done;
@@ -172,12 +171,12 @@ fn is_safe(path: &str) -> bool {
 fn write(place: &Path, data: &[u8]) -> Result<(), CliError> {
     let folder = place.parent().unwrap_or(place);
     let temporary = folder.join(format!(".pull-{}", std::process::id()));
-    let written = std::fs::create_dir_all(folder)
+    std::fs::create_dir_all(folder)
         .and_then(|()| std::fs::File::create_new(&temporary))
         .and_then(|mut file| file.write_all(data))
-        .and_then(|()| std::fs::rename(&temporary, place));
-    written.map_err(|error| {
-        let _ = std::fs::remove_file(&temporary);
-        CliError::no(format!("cannot write {}: {error}", place.display()))
-    })
+        .and_then(|()| std::fs::rename(&temporary, place))
+        .map_err(|error| {
+            let _ = std::fs::remove_file(&temporary);
+            CliError::no(format!("cannot write {}: {error}", place.display()))
+        })
 }

@@ -67,8 +67,7 @@ impl Remote {
         };
         let object =
             Object { kind, name: name.to_owned(), path, content, tests: Vec::new(), varies: false };
-        let entry = self.objects.entry(object.key());
-        entry.or_insert((object, RemoteState::default()))
+        self.objects.entry(object.key()).or_insert((object, RemoteState::default()))
     }
 
     async fn read_kind(&mut self, client: &Client, kind: Kind) -> Result<(), Error> {
@@ -94,8 +93,8 @@ impl Remote {
                 self.add(kind, "", Content::Alerts(settings)).1.revision = revision;
             }
             Kind::Titles => {
-                let titles = client.titles().await?.into_iter();
-                let titles = titles.map(|one| (one.r#type, one.title)).collect();
+                let titles =
+                    client.titles().await?.into_iter().map(|one| (one.r#type, one.title)).collect();
                 self.add(kind, "", Content::Map(titles));
             }
             Kind::Views => {

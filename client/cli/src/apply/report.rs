@@ -138,8 +138,7 @@ pub(super) fn to_json(root: &Path, plan: &Plan, statuses: &[Status], dry_run: bo
             "status": status.word(), "diff": lines(change),
         })
     });
-    let unlisted = plan.unlisted.iter();
-    let unlisted = unlisted.map(|(kind, name)| json!({ "kind": kind, "name": name }));
+    let unlisted = plan.unlisted.iter().map(|(kind, name)| json!({ "kind": kind, "name": name }));
     json!({
         "dry_run": dry_run, "changes": changes.collect::<Value>(), "unlisted": unlisted.collect::<Value>(),
         "problems": problems_json(root, &plan.problems), "drift": plan.drift.iter().map(|drift| drift.to_json()).collect::<Value>(),

@@ -21,16 +21,15 @@ pub(super) async fn home(client: &Client) -> Option<String> {
         check: Some(v1::HookCheck { secret_file: PROBE.to_owned(), ..Default::default() }),
         ..Default::default()
     });
-    let results = client.rehearse(client.workspace(), vec![step.to_proto()]);
-    let response = results.await.ok()?.pop()?.response;
+    let response =
+        client.rehearse(client.workspace(), vec![step.to_proto()]).await.ok()?.pop()?.response;
     let mut hook = (step.read)(response).ok()?.saved?;
     let home = files(&mut hook).pop()?.strip_suffix(PROBE)?.to_owned();
     (!home.is_empty()).then_some(home)
 }
 
 fn endpoint_files(endpoint: &mut v1::Endpoint) -> impl Iterator<Item = &mut String> {
-    let credentials = endpoint.credentials.iter_mut().map(|one| &mut one.file);
-    credentials.chain([&mut endpoint.secret_file])
+    endpoint.credentials.iter_mut().map(|one| &mut one.file).chain([&mut endpoint.secret_file])
 }
 
 fn hook_files(hook: &mut v1::Hook) -> impl Iterator<Item = &mut String> {

@@ -122,8 +122,8 @@ pub(super) fn read_identity(node: Node) -> Parsed<v1::IdentitySettings> {
 }
 
 pub(super) fn write_identity(settings: &v1::IdentitySettings) -> Yaml {
-    let ignored = settings.ignored.iter();
-    let ignored = ignored.map(|one| Yaml::Text(format!("{}={}", one.name, one.value)));
+    let ignored =
+        settings.ignored.iter().map(|one| Yaml::Text(format!("{}={}", one.name, one.value)));
     Yaml::map()
         .with("names", &settings.names)
         .with("shared", &settings.shared)

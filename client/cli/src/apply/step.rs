@@ -196,8 +196,11 @@ impl Steps<'_> {
         }
         (new.workspace, new.actor) = (self.workspace.to_owned(), self.actor.to_owned());
         step(rpc::integrations::Put, new, |saved| {
-            let request = saved.integration.map(connections::integration_request);
-            let content = request.map(Box::new).map(Content::Integration);
+            let content = saved
+                .integration
+                .map(connections::integration_request)
+                .map(Box::new)
+                .map(Content::Integration);
             Reply::saved(content, saved.warnings)
         })
     }

@@ -120,8 +120,7 @@ pub(super) fn map<T, C: FromIterator<(String, T)>>(
     node: Node,
     mut read: impl FnMut(Node) -> Parsed<T>,
 ) -> Parsed<C> {
-    let entries = unique_entries(node)?.into_iter();
-    entries.map(|(k, v)| Ok((k.name, read(v)?))).collect()
+    unique_entries(node)?.into_iter().map(|(k, v)| Ok((k.name, read(v)?))).collect()
 }
 
 /// Reads names and values in their order. A name may be repeated.
@@ -174,12 +173,13 @@ impl Fields {
         self.known.push(key);
         let index = self.entries.iter().position(|(k, _)| k.name == key);
         let node = index.map(|index| self.entries.remove(index).1);
-        let node = node.filter(|node| !matches!(node.kind, NodeKind::Null));
-        node.map(read).transpose().map_err(|mut problem| {
-            problem.path = format!("{key}.{}", problem.path);
-            problem.path = problem.path.trim_end_matches('.').to_owned();
-            problem
-        })
+        node.filter(|node| !matches!(node.kind, NodeKind::Null)).map(read).transpose().map_err(
+            |mut problem| {
+                problem.path = format!("{key}.{}", problem.path);
+                problem.path = problem.path.trim_end_matches('.').to_owned();
+                problem
+            },
+        )
     }
 
     pub fn or_default<T: Default>(
@@ -195,8 +195,7 @@ impl Fields {
         key: &'static str,
         read: impl FnOnce(Node) -> Parsed<T>,
     ) -> Parsed<T> {
-        let value = self.optional(key, read)?;
-        value.ok_or_else(|| self.error(format!("the key `{key}` is missing")))
+        self.optional(key, read)?.ok_or_else(|| self.error(format!("the key `{key}` is missing")))
     }
 }
 

@@ -48,11 +48,13 @@ pub(super) async fn run(
         actor: command.actor,
         rate: args.rate,
     };
-    let response = when_ready(output, || client.enrol_audience(request.clone())).await;
-    let response = response.map_err(|error| match request.at_most {
-        Some(_) => CliError::of_command(error, &request.id),
-        None => CliError::reading(error),
-    })?;
+    let response =
+        when_ready(output, || client.enrol_audience(request.clone())).await.map_err(|error| {
+            match request.at_most {
+                Some(_) => CliError::of_command(error, &request.id),
+                None => CliError::reading(error),
+            }
+        })?;
     if let Some(started) = &response.batch {
         return batch::started(client, started, response.duplicate, args.wait, output).await;
     }

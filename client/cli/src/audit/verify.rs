@@ -26,8 +26,8 @@ pub(super) async fn run(
     output: &mut Output,
 ) -> Result<(), CliError> {
     let name = path.display();
-    let file = std::fs::File::open(path);
-    let file = file.map_err(|error| CliError::no(format!("cannot read {name}: {error}")))?;
+    let file = std::fs::File::open(path)
+        .map_err(|error| CliError::no(format!("cannot read {name}: {error}")))?;
     let mut hashes = Hashes::new();
     let mut result = verify(std::io::BufReader::new(file), |row| {
         if online {

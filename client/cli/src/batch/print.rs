@@ -81,9 +81,11 @@ fn selection(batch: &v1::Batch) -> Vec<(&'static str, String)> {
     let filter = batch.filter.clone().unwrap_or_default();
     let ranges = |ranges: &[v1::TimeRange]| {
         let bound = |time: Option<i64>| time.map_or_else(String::new, |_| show::time(time));
-        let each = ranges.iter();
-        let each = each.map(|range| format!("{}..{}", bound(range.from), bound(range.to)));
-        each.collect::<Vec<_>>().join(", ")
+        ranges
+            .iter()
+            .map(|range| format!("{}..{}", bound(range.from), bound(range.to)))
+            .collect::<Vec<_>>()
+            .join(", ")
     };
     let flag = |flag: Option<bool>| flag.map(|flag| flag.to_string()).unwrap_or_default();
     let named = |count: u32| match count {
@@ -164,8 +166,8 @@ pub(super) fn batch(batch: &v1::Batch, output: &mut Output) {
         row("note", batch.note.clone());
     }
     row("operation", operation(batch).1);
-    let parts = selection(batch).into_iter();
-    let parts: Vec<String> = parts.map(|(name, is)| format!("{name}: {is}")).collect();
+    let parts: Vec<String> =
+        selection(batch).into_iter().map(|(name, is)| format!("{name}: {is}")).collect();
     if parts.is_empty() {
         row("filter", "all executions".to_owned())
     } else {

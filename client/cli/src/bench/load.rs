@@ -102,8 +102,8 @@ impl Connections {
         cluster: Option<Client>,
     ) -> Result<Connections, CliError> {
         let each = count.div_ceil(addresses.len());
-        let transport = cluster.as_ref().map(|client| client.nodes().transport());
-        let transport = transport.cloned().unwrap_or_default();
+        let transport =
+            cluster.as_ref().map(|client| client.nodes().transport()).cloned().unwrap_or_default();
         let mut nodes = Vec::new();
         for address in addresses {
             let mut channels = Vec::new();
@@ -127,9 +127,11 @@ impl Connections {
             .map(|number| {
                 let name = customer(&load.run, number);
                 let place = place(&load.workspace, "bench_id", &name);
-                let owner = view.as_ref().zip(place).and_then(|(v, p)| v.owner(p));
-                let known = owner.and_then(|o| self.nodes.iter().position(|(a, _)| a == o));
-                known.unwrap_or(number % count)
+                view.as_ref()
+                    .zip(place)
+                    .and_then(|(v, p)| v.owner(p))
+                    .and_then(|o| self.nodes.iter().position(|(a, _)| a == o))
+                    .unwrap_or(number % count)
             })
             .collect();
         let mut customers = vec![Vec::new(); count];
@@ -273,8 +275,12 @@ impl Connections {
         let count = places.len();
         // Returns the indexes of the streams and virtual clients that share a node's customers.
         let of_node = |node: usize| {
-            let streams = places.iter().enumerate().filter(|(_, (n, _))| *n == node);
-            let streams: Vec<usize> = streams.map(|(place, _)| place).collect();
+            let streams: Vec<usize> = places
+                .iter()
+                .enumerate()
+                .filter(|(_, (n, _))| *n == node)
+                .map(|(place, _)| place)
+                .collect();
             let slots: Vec<usize> =
                 (0..load.in_flight).filter(|slot| streams.contains(&(slot % count))).collect();
             (streams, slots)
@@ -282,8 +288,7 @@ impl Connections {
         let mut running = JoinSet::new();
         for (place, (node, channel)) in places.iter().enumerate() {
             let (of_streams, of_slots) = of_node(*node);
-            let mine = of_slots.iter().enumerate();
-            let mine = mine.filter(|(_, slot)| *slot % count == place);
+            let mine = of_slots.iter().enumerate().filter(|(_, slot)| *slot % count == place);
             let rate = load.open.map(|rate| rate as f64 / count as f64);
             let number = of_streams.iter().position(|p| *p == place).unwrap_or(0);
             let streams = of_streams.len();

@@ -114,9 +114,9 @@ pub(super) fn cpu(pid: u32) -> Result<f64, CliError> {
 pub(super) fn memory(pid: u32) -> Result<u64, CliError> {
     let text = read(pid, "status")?;
     let line = text.lines().find_map(|l| l.strip_prefix("VmRSS:"));
-    let kib =
-        line.and_then(|l| l.trim().strip_suffix("kB")).and_then(|n| n.trim().parse::<u64>().ok());
-    kib.map(|k| k * 1_024)
+    line.and_then(|l| l.trim().strip_suffix("kB"))
+        .and_then(|n| n.trim().parse::<u64>().ok())
+        .map(|k| k * 1_024)
         .ok_or_else(|| CliError::no(format!("/proc/{pid}/status has an unexpected format")))
 }
 

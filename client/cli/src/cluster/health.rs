@@ -62,8 +62,12 @@ pub(super) fn lines(status: &v1::ClusterStatus) -> String {
 
 /// The email totals of the reachable nodes since they started.
 fn relay(status: &v1::ClusterStatus) -> Option<String> {
-    let reachable = status.nodes.iter().filter(|node| node.reachable);
-    let relays: Vec<_> = reachable.filter_map(|node| node.relay.as_ref()).collect();
+    let relays: Vec<_> = status
+        .nodes
+        .iter()
+        .filter(|node| node.reachable)
+        .filter_map(|node| node.relay.as_ref())
+        .collect();
     let sum =
         |count: fn(&v1::RelayState) -> u64| relays.iter().map(|relay| count(relay)).sum::<u64>();
     Some(format!(

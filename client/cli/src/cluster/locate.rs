@@ -25,8 +25,10 @@ enum Subject {
 
 fn subject(text: &str) -> Result<Subject, String> {
     let Some((name, value)) = text.split_once('=') else {
-        let id = text.parse().map(Subject::Execution);
-        return id.map_err(|why| format!("{why}, or NAME=VALUE for a customer"));
+        return text
+            .parse()
+            .map(Subject::Execution)
+            .map_err(|why| format!("{why}, or NAME=VALUE for a customer"));
     };
     let key = sojourn_journey::signal::Identifier::new(name, value)?;
     Ok(Subject::Customer(Identifier::new(key.name, key.value)))
@@ -75,8 +77,9 @@ pub(super) async fn run(
         }
         (None, Subject::Execution(id)) => id.customer,
     };
-    let shard = status.shards.get(slice(hash, status.shards.len()));
-    let shard = shard
+    let shard = status
+        .shards
+        .get(slice(hash, status.shards.len()))
         .ok_or_else(|| CliError::no("the cluster has no shards yet; run `sojourn cluster init`"))?;
     // The voters are unknown while none of them responds.
     let replicas = if shard.voters.is_empty() { &shard.layout } else { &shard.voters };

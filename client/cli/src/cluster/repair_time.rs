@@ -26,8 +26,12 @@ pub(super) async fn run(
 ) -> Result<(), CliError> {
     let now = jiff::Timestamp::now().as_microsecond();
     let status = client.cluster_status().await.map_err(CliError::reading)?;
-    let ahead = status.shards.iter().filter(|shard| shard.time_ahead_us > 0);
-    let ahead: Vec<u32> = ahead.map(|shard| shard.shard).collect();
+    let ahead: Vec<u32> = status
+        .shards
+        .iter()
+        .filter(|shard| shard.time_ahead_us > 0)
+        .map(|shard| shard.shard)
+        .collect();
     if !args.yes && !ahead.is_empty() {
         // If the nodes' clocks are slow, healthy shards appear to be ahead, and repairing them would fire their timers early.
         // So confirm the cluster's time first.

@@ -151,8 +151,12 @@ fn lost(restore: &v1::RestoreInfo) -> Vec<String> {
 
 /// The relays that the nodes use, which may come from the backup.
 fn relays(status: &v1::ClusterStatus) -> Vec<String> {
-    let all = status.nodes.iter().filter_map(|node| node.relay.as_ref());
-    let urls: BTreeSet<String> = all.map(|relay| relay.url.clone()).collect();
+    let urls: BTreeSet<String> = status
+        .nodes
+        .iter()
+        .filter_map(|node| node.relay.as_ref())
+        .map(|relay| relay.url.clone())
+        .collect();
     urls.into_iter().collect()
 }
 

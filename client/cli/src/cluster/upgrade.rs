@@ -65,8 +65,7 @@ fn summarise(previous: u32, level: u32) -> Result<String, CliError> {
 }
 
 async fn check(client: &Client, output: &mut Output) -> Result<Exit, CliError> {
-    let report = client.cluster_check_upgrade().await;
-    let report = report.map_err(CliError::reading)?;
+    let report = client.cluster_check_upgrade().await.map_err(CliError::reading)?;
     if output.json() {
         output.value(&to_json(&report));
     } else {

@@ -57,13 +57,15 @@ pub(super) fn to_json(columns: &[v1::AudienceColumn]) -> Value {
 fn assign(columns: &mut [v1::AudienceColumn], text: &str) -> Result<(), String> {
     let (heading, usage) = text.rsplit_once('=').ok_or("expected HEADING=ROLE")?;
     let is_named = |c: &v1::AudienceColumn| c.heading.to_lowercase() == heading.to_lowercase();
-    let index = columns.iter().position(is_named);
-    let index = index.ok_or("the file has no column with this heading")?;
+    let index =
+        columns.iter().position(is_named).ok_or("the file has no column with this heading")?;
     let mut parts = usage.splitn(3, ':');
     let role = named(&ROLES, parts.next().unwrap_or_default())?;
     if role == ColumnRole::Key {
-        let keys = columns.iter_mut().filter(|c| c.role() == ColumnRole::Key);
-        keys.for_each(|column| column.set_role(ColumnRole::Identifier));
+        columns
+            .iter_mut()
+            .filter(|c| c.role() == ColumnRole::Key)
+            .for_each(|column| column.set_role(ColumnRole::Identifier));
     }
     let column = &mut columns[index];
     column.set_role(role);

@@ -195,8 +195,7 @@ async fn read(
     request.columns = proposal.map_err(CliError::reading)?.columns;
     request.page_size = 0;
     columns::assign_all(&mut request.columns, &args.column)?;
-    let file = client.read_audience(request.clone()).await;
-    let mut file = file.map_err(CliError::reading)?;
+    let mut file = client.read_audience(request.clone()).await.map_err(CliError::reading)?;
     output.talk(columns::table(&file.columns, &file.consent_columns));
     for note in &file.notes {
         output.talk(format_args!("note: {note}"));
@@ -319,9 +318,10 @@ impl Summary {
     }
 
     fn to_json(&self, dry_run: bool, columns: &[v1::AudienceColumn]) -> Value {
-        let rejected = self.rejected.iter();
-        let rejected =
-            rejected.map(|(line, key, why)| json!({ "line": line, "key": key, "reason": why }));
+        let rejected = self
+            .rejected
+            .iter()
+            .map(|(line, key, why)| json!({ "line": line, "key": key, "reason": why }));
         json!({
             "dry_run": dry_run,
             "columns": columns::to_json(columns),

@@ -88,8 +88,10 @@ pub(super) async fn run(
             "--rejected would overwrite the file being imported; choose another name",
         ));
     }
-    let checked = client.require_feature(Feature::CustomerImport, "import customers");
-    checked.await.map_err(CliError::reading)?;
+    client
+        .require_feature(Feature::CustomerImport, "import customers")
+        .await
+        .map_err(CliError::reading)?;
     let list = Arc::new(open(client, args, output).await?);
     let mut is_preview = args.dry_run || !args.yes;
     let mut summary = pass(client, &list, args, is_preview, output).await?;

@@ -87,8 +87,8 @@ pub(super) async fn link(
     output: &mut Output,
 ) -> Result<(), CliError> {
     let command = args.change.command(&args.reason);
-    let linked = client.link(&args.identifiers, &command).await;
-    let linked = linked.map_err(|error| failed(error, &command))?;
+    let linked =
+        client.link(&args.identifiers, &command).await.map_err(|error| failed(error, &command))?;
     let customer = linked.customer.unwrap_or_default();
     if output.json() {
         let conflicts: Vec<Value> = linked.conflicts.iter().map(json::conflict).collect();
@@ -112,12 +112,13 @@ pub(super) async fn merge(
     output: &mut Output,
 ) -> Result<(), CliError> {
     let merged = if args.dry_run {
-        let preview = client.preview_merge(&args.customer, &args.into).await;
-        preview.map_err(CliError::reading)?
+        client.preview_merge(&args.customer, &args.into).await.map_err(CliError::reading)?
     } else {
         let command = args.change.command(args.reason.as_deref().unwrap_or(""));
-        let merged = client.merge(&args.customer, &args.into, &command).await;
-        merged.map_err(|error| failed(error, &command))?
+        client
+            .merge(&args.customer, &args.into, &command)
+            .await
+            .map_err(|error| failed(error, &command))?
     };
     if output.json() {
         output.value(&merge_json(&merged, args.dry_run));
@@ -182,8 +183,8 @@ pub(super) async fn unlink(
     output: &mut Output,
 ) -> Result<(), CliError> {
     let command = args.change.command(&args.reason);
-    let unlinked = client.unlink(&args.identifier, &command).await;
-    let unlinked = unlinked.map_err(|error| failed(error, &command))?;
+    let unlinked =
+        client.unlink(&args.identifier, &command).await.map_err(|error| failed(error, &command))?;
     let customer = unlinked.customer.unwrap_or_default();
     if output.json() {
         output.value(&json!({ "customer": json::customer(&customer) }));

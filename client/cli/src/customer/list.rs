@@ -62,8 +62,7 @@ pub(super) async fn run(
     let mut table = Table::new(&Vec::from_iter(columns.iter().map(|c| (*c, Align::Left))));
     let mut room = if args.limit == 0 { usize::MAX } else { args.limit };
     if room > PAGE {
-        let started = client.start_download(DownloadList::Customers, "").await;
-        started.map_err(CliError::reading)?;
+        client.start_download(DownloadList::Customers, "").await.map_err(CliError::reading)?;
     }
     let attributes = output.json();
     let fetch = |page_token: String, room: usize| {
@@ -94,8 +93,7 @@ pub(super) async fn run(
                 }));
                 continue;
             }
-            let matches = customer.matches.iter();
-            let matches = matches.map(|(name, value)| format!("{name}={value}"));
+            let matches = customer.matches.iter().map(|(name, value)| format!("{name}={value}"));
             table.row([
                 super::identifiers(&customer.identifiers),
                 customer.name.clone(),

@@ -106,9 +106,11 @@ pub(super) async fn export(
         page.notes.iter().for_each(|note| output.talk(note));
         // Unlike other output, an export that is cut short must not look like a success.
         let stream = output.stream();
-        let written = page.lines.iter().try_for_each(|line| writeln!(stream, "{line}"));
-        let written = written.and_then(|()| stream.flush());
-        written.map_err(|error| CliError::no(format!("the export is incomplete: {error}")))?;
+        page.lines
+            .iter()
+            .try_for_each(|line| writeln!(stream, "{line}"))
+            .and_then(|()| stream.flush())
+            .map_err(|error| CliError::no(format!("the export is incomplete: {error}")))?;
     }
     Ok(())
 }
@@ -146,8 +148,10 @@ pub(super) async fn erase(
     let mut options = EraseOptions::default();
     (options.now, options.allow_unknown) = (args.now, args.allow_unknown);
     options.scope = args.scope.scope();
-    let erased = client.erase_records(customer, &found.search_token, &command, options).await;
-    let erasure = erased.map_err(|error| super::linking::failed(error, &command))?;
+    let erasure = client
+        .erase_records(customer, &found.search_token, &command, options)
+        .await
+        .map_err(|error| super::linking::failed(error, &command))?;
     print(&erasure, &[], output);
     if !output.json() && records::has_others(&erasure.records) {
         output.data(records::text(&erasure.records, ["included", "kept"]));
@@ -183,8 +187,7 @@ pub(super) async fn show(
         let forget = args.forget_locations;
         client.confirm_erasure(&args.id, actor, reason, forget).await?;
     }
-    let found = client.erasure(&args.id, args.verify.as_ref()).await;
-    let found = found.map_err(CliError::reading)?;
+    let found = client.erasure(&args.id, args.verify.as_ref()).await.map_err(CliError::reading)?;
     let erasure = found.erasure.unwrap_or_default();
     print(&erasure, &found.searches, output);
     if found.searches.iter().any(|search| search.remains > 0) {
@@ -255,8 +258,7 @@ fn print(erasure: &v1::Erasure, searches: &[v1::ErasureSearch], output: &mut Out
         receipt["records"] = records::to_json(&erasure.records);
     }
     if !searches.is_empty() {
-        let each = searches.iter();
-        let each = each.map(|search| {
+        let each = searches.iter().map(|search| {
             json!({
                 "node": search.node,
                 "remains": search.remains,
@@ -281,9 +283,10 @@ fn to_json(erasure: &v1::Erasure) -> Value {
             "problem": node.problem,
         })
     });
-    let locations = erasure.backup_locations.iter();
-    let locations =
-        locations.map(|l| json!({ "place": l.place, "recorded_at": json::time(l.recorded_at) }));
+    let locations = erasure
+        .backup_locations
+        .iter()
+        .map(|l| json!({ "place": l.place, "recorded_at": json::time(l.recorded_at) }));
     json!({
         "id": erasure.id,
         "workspace": erasure.workspace,

@@ -184,8 +184,7 @@ async fn preview_history(
     days: u32,
     output: &mut Output,
 ) -> Result<PreviewRetentionResponse, CliError> {
-    let preview = client.preview_history_retention(days).await;
-    let preview = preview.map_err(CliError::reading)?;
+    let preview = client.preview_history_retention(days).await.map_err(CliError::reading)?;
     let counts = preview.counts.and_then(|counts| counts.history).unwrap_or_default();
     if output.json() {
         output.value(&json!({
@@ -215,8 +214,7 @@ async fn preview_customers(
     days: u32,
     output: &mut Output,
 ) -> Result<PreviewRetentionResponse, CliError> {
-    let preview = client.preview_retention(days).await;
-    let preview = preview.map_err(CliError::reading)?;
+    let preview = client.preview_retention(days).await.map_err(CliError::reading)?;
     let counts = preview.counts.unwrap_or_default();
     if output.json() {
         let examples = preview.examples.iter().map(|one| {

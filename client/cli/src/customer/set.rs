@@ -17,9 +17,10 @@ pub struct SetArgs {
 }
 
 fn attribute(text: &str) -> Result<(String, Value), String> {
-    let parts = text.split_once('=');
-    let parts = parts.filter(|(name, _)| !name.trim_end_matches(':').is_empty());
-    let (name, value) = parts.ok_or("expected NAME=TEXT or NAME:=JSON")?;
+    let (name, value) = text
+        .split_once('=')
+        .filter(|(name, _)| !name.trim_end_matches(':').is_empty())
+        .ok_or("expected NAME=TEXT or NAME:=JSON")?;
     Ok(match name.strip_suffix(':') {
         Some(name) => {
             let mut object = args::object(&format!("{{\"value\": {value}}}"))?;
@@ -35,8 +36,7 @@ pub(super) async fn run(
     output: &mut Output,
 ) -> Result<(), CliError> {
     // Check that the customer exists, because the signal would create a new one for a mistyped identifier.
-    let known = client.customer(&args.customer, Read::default()).await;
-    known.map_err(CliError::reading)?;
+    client.customer(&args.customer, Read::default()).await.map_err(CliError::reading)?;
     let attributes = Value::Object(args.attributes.into_iter().collect());
     let receipt = match client.set_attributes(&args.customer, &attributes).await? {
         Outcome::Done(receipt) => receipt,

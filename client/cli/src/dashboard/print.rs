@@ -30,8 +30,10 @@ pub(super) fn list(dashboards: &[Dashboard], output: &mut Output) {
             dashboard.actor.clone(),
             next.unwrap_or_default(),
         ]);
-        let deliveries = schedule.into_iter().flat_map(|one| &one.deliveries);
-        let failed = deliveries.filter(|delivery| !delivery.error.is_empty());
+        let failed = schedule
+            .into_iter()
+            .flat_map(|one| &one.deliveries)
+            .filter(|delivery| !delivery.error.is_empty());
         failures.extend(failed.map(|one| format!("{}: {}", dashboard.name, outcome(one))));
     }
     output.data(table);
@@ -95,8 +97,9 @@ fn outcome(delivery: &DashboardDelivery) -> String {
 }
 
 fn deliveries_json(deliveries: &[DashboardDelivery]) -> Value {
-    let each = deliveries.iter();
-    each.map(|one| json!({ "to": one.to, "sent": one.sent, "error": non_empty(&one.error) }))
+    deliveries
+        .iter()
+        .map(|one| json!({ "to": one.to, "sent": one.sent, "error": non_empty(&one.error) }))
         .collect()
 }
 

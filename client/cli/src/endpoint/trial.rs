@@ -43,8 +43,7 @@ pub(super) async fn run(
     let name = &args.name;
     let operation = &args.operation.unwrap_or_default();
     let tried = if args.dry_run {
-        let preview = client.preview_endpoint(name, operation, &inputs).await;
-        preview.map_err(CliError::reading)?
+        client.preview_endpoint(name, operation, &inputs).await.map_err(CliError::reading)?
     } else {
         // The endpoint's own timeout is usually longer than the default deadline.
         let patient = client.with_deadline(DEADLINE_MAX);

@@ -35,8 +35,7 @@ pub(super) async fn run(
         journey: args.journey.unwrap_or_default(),
         ..Default::default()
     };
-    let all = client.daily_counts(request).await;
-    let all = all.map_err(CliError::reading)?;
+    let all = client.daily_counts(request).await.map_err(CliError::reading)?;
     if output.json() {
         output.value(&to_json(&all));
         return Ok(Exit::Done);
@@ -50,8 +49,11 @@ pub(super) async fn run(
         (start.to_zoned(zone.clone()).date().to_string(), day)
     });
     let total = all.current.iter().map(|sum| ("total".to_owned(), sum));
-    let previous = all.previous.iter().filter(|p| p.from >= all.complete_since);
-    let previous = previous.map(|sum| ("period before".to_owned(), sum));
+    let previous = all
+        .previous
+        .iter()
+        .filter(|p| p.from >= all.complete_since)
+        .map(|sum| ("period before".to_owned(), sum));
     for (label, period) in days.chain(total).chain(previous) {
         let counts = values(&period.total.unwrap_or_default());
         table.row([label].into_iter().chain(counts.map(show::count)));
@@ -91,8 +93,7 @@ fn counts_json(counts: &DailyCounts) -> Value {
 }
 
 fn period_json(period: &DailyPeriod) -> Value {
-    let journeys = period.journeys.iter();
-    let journeys = journeys.map(|(name, counts)| (name.clone(), counts_json(counts)));
+    let journeys = period.journeys.iter().map(|(name, counts)| (name.clone(), counts_json(counts)));
     json!({
         "from": json::time(Some(period.from)),
         "to": json::time(Some(period.to)),

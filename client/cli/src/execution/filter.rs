@@ -70,8 +70,7 @@ pub struct FilterArgs {
 impl FilterArgs {
     /// `--where`, combined with the flags that are short for a condition.
     pub(super) fn whole_condition(&self) -> String {
-        let owner = self.owner.clone();
-        let owner = owner.map(|o| if o.contains('@') { o.to_lowercase() } else { o });
+        let owner = self.owner.clone().map(|o| if o.contains('@') { o.to_lowercase() } else { o });
         let fields = [("application", self.application.clone()), ("owner", owner)];
         let tests = fields.into_iter().filter_map(|(field, value)| {
             let quoted = serde_json::Value::from(value?);

@@ -55,8 +55,7 @@ pub(super) async fn run(
         at,
         ..Default::default()
     };
-    let all = client.count_by_week(request).await;
-    let all = all.map_err(CliError::reading)?;
+    let all = client.count_by_week(request).await.map_err(CliError::reading)?;
     if output.json() {
         output.value(&json!({
             "time_zone": all.time_zone,
@@ -84,8 +83,7 @@ pub(super) async fn run(
         table.row([monday].into_iter().chain(counts.map(show::count)));
     }
     output.data(table);
-    let before = all.previous_to_date.and_then(|period| period.total);
-    let before = before.unwrap_or_default();
+    let before = all.previous_to_date.and_then(|period| period.total).unwrap_or_default();
     output.data(format_args!(
         "\nBy the same time a week earlier, {} had entered and {} had exited. Weeks are in {}.",
         show::count(before.entered),
@@ -104,8 +102,7 @@ fn counts_json(counts: &ActivityCounts) -> Value {
 }
 
 fn period_json(period: &PeriodCounts) -> Value {
-    let journeys = period.journeys.iter();
-    let journeys = journeys.map(|(name, counts)| (name.clone(), counts_json(counts)));
+    let journeys = period.journeys.iter().map(|(name, counts)| (name.clone(), counts_json(counts)));
     json!({
         "from": json::time(Some(period.from)),
         "to": json::time(Some(period.to)),

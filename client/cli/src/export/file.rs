@@ -97,8 +97,9 @@ pub(super) async fn export(
     }
     journal.sync().map_err(failed)?;
 
-    let notes = write_table(job, &mut journal, &header.started, pages.rows, path).await;
-    let notes = notes.map_err(|error| explain(cannot_write(path, &error)))?;
+    let notes = write_table(job, &mut journal, &header.started, pages.rows, path)
+        .await
+        .map_err(|error| explain(cannot_write(path, &error)))?;
     job.save_position(&header.started).map_err(explain)?;
     fs::remove_file(&journal_path).map_err(failed)?;
     Ok(Exported {

@@ -43,8 +43,7 @@ pub(super) async fn list(
     client: &Client,
     output: &mut Output,
 ) -> Result<(), CliError> {
-    let found = client.hook_events(&args.name).await;
-    let found = found.map_err(CliError::reading)?;
+    let found = client.hook_events(&args.name).await.map_err(CliError::reading)?;
     if output.json() {
         output.value(&json!({
             "dropped": found.dropped,
@@ -78,8 +77,7 @@ pub(super) async fn replay(
     client: &Client,
     output: &mut Output,
 ) -> Result<(), CliError> {
-    let replayed = client.replay_hook(&args.name, args.dry_run, args.actor.name());
-    let total = replayed.await?;
+    let total = client.replay_hook(&args.name, args.dry_run, args.actor.name()).await?;
     if output.json() {
         output.value(&json!({
             "dry_run": args.dry_run,

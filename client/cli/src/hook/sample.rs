@@ -37,8 +37,10 @@ fn offline(sample: PreviewHookRequest) -> Result<Vec<PreviewedEvent>, String> {
     let request = preview::request(&sample);
     let hook = sample.hook.unwrap_or_default();
     let definition = Definition::parse(&hook.document)?;
-    let items = preview::document_items(&hook.name, &definition, &request);
-    let items = items.map_err(|why| why.to_string())?.items.into_iter();
+    let items = preview::document_items(&hook.name, &definition, &request)
+        .map_err(|why| why.to_string())?
+        .items
+        .into_iter();
     Ok(items.map(|item| preview::event(item, Ok)).collect())
 }
 

@@ -84,8 +84,7 @@ impl Linked {
 
     async fn keys(&self, identifiers: &[Identifier]) -> Result<Vec<Identifier>, CliError> {
         let asked: Vec<_> = identifiers.iter().map(to_sdk).collect();
-        let keys = self.client.resolve(&asked).await;
-        let keys = keys.map_err(CliError::reading)?.into_iter();
+        let keys = self.client.resolve(&asked).await.map_err(CliError::reading)?.into_iter();
         Ok(keys.map(|sojourn_sdk::Identifier { name, value }| Identifier { name, value }).collect())
     }
 }

@@ -163,9 +163,12 @@ impl Acting {
 
 /// The kinds of action that a journey has, except those that only write to the server's log.
 fn action_kinds(compiled: &Compiled) -> BTreeSet<&'static str> {
-    let kinds = compiled.actions().map(|action| action.kind);
-    let outward = kinds.filter(|kind| !kind.goes_to(Destination::Log));
-    outward.map(ActionKind::word).collect()
+    compiled
+        .actions()
+        .map(|action| action.kind)
+        .filter(|kind| !kind.goes_to(Destination::Log))
+        .map(ActionKind::word)
+        .collect()
 }
 
 async fn acting_journeys(client: &Client) -> Result<Vec<Acting>, Error> {

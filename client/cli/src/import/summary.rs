@@ -120,9 +120,9 @@ impl Summary {
     /// `fates` and `failed` add up to `rows`, and so do `first_fates` and `failed`.
     pub fn json(&self) -> Value {
         let full = |map: &BTreeMap<String, u64>| -> serde_json::Map<String, Value> {
-            let order =
-                ORDER.iter().filter(|f| *f != &"duplicate" || std::ptr::eq(map, &self.fates));
-            order
+            ORDER
+                .iter()
+                .filter(|f| *f != &"duplicate" || std::ptr::eq(map, &self.fates))
                 .map(|f| (*f).to_owned())
                 .chain(map.keys().cloned())
                 .map(|fate| {

@@ -67,9 +67,10 @@ impl Unwoken {
     }
 
     async fn wake(&mut self, client: &Client) -> Result<(), CliError> {
-        let requests = self.customers.iter();
-        let requests =
-            requests.map(|(key, source)| Signal::wake_after_history(key).source(source.as_str()));
+        let requests = self
+            .customers
+            .iter()
+            .map(|(key, source)| Signal::wake_after_history(key).source(source.as_str()));
         let sent =
             futures_util::stream::iter(requests.collect::<Vec<_>>()).map(|request| async move {
                 match client.send(request).await? {

@@ -25,8 +25,8 @@ pub(super) async fn run(
     output: &mut Output,
 ) -> Result<Exit, CliError> {
     let client = global.client().await?;
-    let experiments = client.experiments(&args.name, args.split.as_deref()).await;
-    let experiments = experiments.map_err(CliError::reading)?;
+    let experiments =
+        client.experiments(&args.name, args.split.as_deref()).await.map_err(CliError::reading)?;
     if output.json() {
         let experiments: Vec<Value> = experiments.iter().map(to_json).collect();
         output.value(&json!({ "journey": args.name, "experiments": experiments }));
@@ -34,8 +34,7 @@ pub(super) async fn run(
         output.talk(format_args!("journey {} has no splits", args.name));
     } else {
         let periods = experiments.iter().flat_map(|experiment| {
-            let periods = experiment.periods.iter();
-            periods.map(move |period| text(&experiment.split, period))
+            experiment.periods.iter().map(move |period| text(&experiment.split, period))
         });
         output.data(periods.collect::<Vec<_>>().join("\n\n"));
     }
@@ -166,8 +165,10 @@ fn metric_text(metric: &ExperimentMetric, groups: &[ExperimentGroup]) -> String 
         text += " (lower is better)";
     }
     text += &format!("\n{table}");
-    let lacking = metric.groups.iter().filter(|g| g.without_amount > 0);
-    let lacking: Vec<String> = lacking
+    let lacking: Vec<String> = metric
+        .groups
+        .iter()
+        .filter(|g| g.without_amount > 0)
         .map(|group| format!("{} in group {}", show::count(group.without_amount), group.group))
         .collect();
     if !lacking.is_empty() {

@@ -74,8 +74,7 @@ pub(super) async fn rollback(
     let name = &args.name;
     let to = args.to;
     let client = global.client().await?;
-    let wanted = client.journey(name, Some(to)).await;
-    let wanted = wanted.map_err(CliError::reading)?;
+    let wanted = client.journey(name, Some(to)).await.map_err(CliError::reading)?;
     let live = wanted.journey.map_or(0, |journey| journey.live_version);
     if live == wanted.version {
         return Err(CliError::no(format!(
@@ -124,11 +123,15 @@ async fn show_plan(
     output: &mut Output,
 ) -> Result<(), CliError> {
     let client = client.with_deadline(DEADLINE_MAX);
-    let plan = client.plan_migration(journey, migration, filter.clone());
-    let plan = plan.await.map_err(CliError::reading)?;
+    let plan = client
+        .plan_migration(journey, migration, filter.clone())
+        .await
+        .map_err(CliError::reading)?;
     output.missing(&plan.missing_shards);
-    let blocked = plan.stages.iter().filter(|stage| !stage.problem.is_empty());
-    let problems: Vec<String> = blocked
+    let problems: Vec<String> = plan
+        .stages
+        .iter()
+        .filter(|stage| !stage.problem.is_empty())
         .map(|stage| {
             let count = show::count(stage.executions);
             let name = &stage.stage;

@@ -22,8 +22,7 @@ pub(super) async fn run(
 ) -> Result<Exit, CliError> {
     let text = read(&args.file)?;
     let client = global.client().await?;
-    let plan = client.plan_publish(&text).await;
-    let plan = plan.map_err(CliError::reading)?;
+    let plan = client.plan_publish(&text).await.map_err(CliError::reading)?;
     let file = args.file.display().to_string();
     tell_wire(&file, &plan.problems, output);
     output.missing(&plan.missing_shards);
@@ -64,9 +63,11 @@ fn tell(plan: &v1::PlanPublishResponse, output: &mut Output) {
         ("by version", Align::Left),
     ]);
     for stage in &plan.stages {
-        let versions = stage.versions.iter();
-        let versions: Vec<String> =
-            versions.map(|v| format!("{}: {}", v.version, show::count(v.inside))).collect();
+        let versions: Vec<String> = stage
+            .versions
+            .iter()
+            .map(|v| format!("{}: {}", v.version, show::count(v.inside)))
+            .collect();
         table.row([
             sign(stage.change).to_owned(),
             stage.stage.clone(),
@@ -103,14 +104,13 @@ fn word(kind: i32) -> Value {
 
 fn plan_json(plan: &v1::PlanPublishResponse) -> Value {
     let changes = |changes: &[v1::JourneyChange]| -> Value {
-        let changes = changes.iter();
         changes
+            .iter()
             .map(|c| json!({ "change": word(c.kind), "place": c.place, "text": c.text }))
             .collect()
     };
     let versions = |versions: &[v1::VersionInside]| -> Value {
-        let versions = versions.iter();
-        versions.map(|v| json!({ "version": v.version, "inside": v.inside })).collect()
+        versions.iter().map(|v| json!({ "version": v.version, "inside": v.inside })).collect()
     };
     let stages = plan.stages.iter().map(|s| {
         json!({

@@ -80,15 +80,18 @@ fn tell(
     };
     row("started", live.started, text.started);
     row("inside now", live.active, text.active);
-    for (name, [live, text]) in beside(live, text, |report| {
-        let outcomes = report.outcomes.iter();
-        outcomes.map(|o| (ended(o), o.count)).collect()
-    }) {
+    for (name, [live, text]) in
+        beside(live, text, |report| report.outcomes.iter().map(|o| (ended(o), o.count)).collect())
+    {
         row(&name, live, text);
     }
     for (name, [live, text]) in beside(live, text, |report| {
-        let stages = report.stages.iter().filter(|s| !s.end);
-        stages.map(|s| (format!("inside, in {}", s.stage), s.here)).collect()
+        report
+            .stages
+            .iter()
+            .filter(|s| !s.end)
+            .map(|s| (format!("inside, in {}", s.stage), s.here))
+            .collect()
     }) {
         row(&name, live, text);
     }

@@ -63,8 +63,8 @@ pub(super) fn run(args: &TestArgs, output: &mut Output) -> Result<Exit, CliError
         };
         let load =
             |file: &str| read(&path.with_file_name("").join(file)).map_err(|error| error.text);
-        let report = testfile::run_with(&read(path)?, &compiled, &load, &audiences);
-        let report = report.map_err(|p| CliError::no(line(path, &p)))?;
+        let report = testfile::run_with(&read(path)?, &compiled, &load, &audiences)
+            .map_err(|p| CliError::no(line(path, &p)))?;
         if !report.passed() {
             exit = Exit::No;
         }

@@ -110,8 +110,7 @@ impl<'a> Wanted<'a> {
 }
 
 fn query(config: Value) -> Result<Query, CliError> {
-    let query = serde_json::from_value(config);
-    query.map_err(|e| invalid(&e))
+    serde_json::from_value(config).map_err(|e| invalid(&e))
 }
 
 /// An event log loaded from a file for a query.
@@ -260,14 +259,17 @@ impl LogArgs {
             None => None,
         };
         let query = definition.iter().fold(query, |query, d| d.asked(query));
-        let asked = definition.as_ref().map(|definition| {
-            let conditions = Conditions::read(definition.conditions());
-            conditions.map(|conditions| read::Asked { definition, conditions })
-        });
-        let asked = asked.transpose().map_err(|why| {
-            let name = self.definition.as_deref().unwrap_or_default();
-            CliError::usage(format!("{name}: {why}"))
-        })?;
+        let asked = definition
+            .as_ref()
+            .map(|definition| {
+                let conditions = Conditions::read(definition.conditions());
+                conditions.map(|conditions| read::Asked { definition, conditions })
+            })
+            .transpose()
+            .map_err(|why| {
+                let name = self.definition.as_deref().unwrap_or_default();
+                CliError::usage(format!("{name}: {why}"))
+            })?;
         let asked = asked.filter(|asked| !asked.conditions.is_empty());
         let files = [&[path.to_owned()], &self.more[..]].concat();
         let (log, left_out) =
@@ -318,8 +320,13 @@ impl LogArgs {
             config["cases_top"] = cases.into();
         }
         let Some(path) = &self.log else {
-            let file = self.definition.as_deref().map(Path::new);
-            let text = file.filter(|path| path.is_file()).map(text_of).transpose()?;
+            let text = self
+                .definition
+                .as_deref()
+                .map(Path::new)
+                .filter(|path| path.is_file())
+                .map(text_of)
+                .transpose()?;
             let paths = match (&text, &self.definition, &self.stages_of) {
                 (Some(text), ..) => Paths::OfText(text),
                 (None, Some(name), _) => Paths::Of(name),

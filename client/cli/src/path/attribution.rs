@@ -98,15 +98,12 @@ fn open(file: &Path, flags: &MappingArgs) -> Result<(Reader, Columns), CliError>
 fn add(row: &Signal, columns: &Columns, touches: &mut Touches) -> Result<(), RowError> {
     let data: Map<String, Value> = serde_json::from_slice(row.data_json()).unwrap_or_default();
     let [conversions, nulls, value] = columns.each_ref().map(|name| {
-        let value = name.as_ref().and_then(|name| data.get(name));
-        value.and_then(Value::as_f64).unwrap_or_default()
+        name.as_ref().and_then(|name| data.get(name)).and_then(Value::as_f64).unwrap_or_default()
     });
-    let added = touches.add(row.kind(), conversions, nulls, value);
-    added.map_err(|wrong| RowError {
+    touches.add(row.kind(), conversions, nulls, value).map_err(|wrong| RowError {
         column: match wrong {
             PathError::Count(_) => {
-                let counts = columns[..2].iter().flatten().map(String::as_str);
-                counts.collect::<Vec<_>>().join(", ")
+                columns[..2].iter().flatten().map(String::as_str).collect::<Vec<_>>().join(", ")
             }
             _ => PATH.to_owned(),
         },

@@ -34,8 +34,7 @@ pub(super) async fn run(
         "with": conditions("--with", &args.with)?,
     });
     let log = &args.log;
-    let found = log.reports_on(config, Wanted::of(key::COMPARE.name()), global, output);
-    let found = found.await?;
+    let found = log.reports_on(config, Wanted::of(key::COMPARE.name()), global, output).await?;
     if output.json() {
         output.value(found.json(&key::COMPARE));
         return Ok(());
@@ -75,8 +74,11 @@ fn group_differences(found: &Comparison) -> Table {
     if found.duration.differs {
         add(&mut table, span, [(found.duration.median, "median path duration".to_owned())]);
     }
-    let activities = found.activities.iter().filter(|one| one.having.differs);
-    let activities = activities.map(|one| (one.having.share, format!("have {}", one.activity)));
+    let activities = found
+        .activities
+        .iter()
+        .filter(|one| one.having.differs)
+        .map(|one| (one.having.share, format!("have {}", one.activity)));
     add(&mut table, percent, activities);
     let steps: Vec<_> = found.follows.iter().map(|one| &one.step).collect();
     add_steps(&mut table, &steps, &[]);

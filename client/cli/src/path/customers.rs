@@ -22,8 +22,8 @@ pub(super) fn show(found: &Found, output: &mut Output) -> Result<(), CliError> {
         return Ok(());
     }
     // Each variable has its own column.
-    let vars = rows.iter().flat_map(|row| row.vars.keys());
-    let vars: BTreeSet<&str> = vars.map(String::as_str).collect();
+    let vars: BTreeSet<&str> =
+        rows.iter().flat_map(|row| row.vars.keys()).map(String::as_str).collect();
     let mut columns = vec![
         ("customer", Align::Left),
         ("events", Align::Right),

@@ -238,8 +238,8 @@ pub(super) async fn change(
     output: &mut Output,
 ) -> Result<(), CliError> {
     let client = global.client().await?;
-    let answer = client.change_path_definition(&args.name, change, args.actor.name());
-    let now = answer.await?.definition;
+    let now =
+        client.change_path_definition(&args.name, change, args.actor.name()).await?.definition;
     if output.json() {
         output.value(&now.as_ref().map_or(Value::Null, to_json));
     } else {

@@ -46,18 +46,16 @@ pub(super) async fn run(
             for warning in report::warnings(&opened.log, &opened.query) {
                 output.talk(format_args!("warning: {}", warning.message));
             }
-            let narrowed = report::narrowed(&opened.log, &opened.query);
-            let narrowed = narrowed.map_err(|e| invalid(&e))?;
+            let narrowed = report::narrowed(&opened.log, &opened.query).map_err(|e| invalid(&e))?;
             let log = narrowed.as_ref().unwrap_or(&opened.log);
             let along = Along::Top(args.variants);
-            let draft = Draft::new(log, &args.journey, &along, &opened.query.goals);
-            let draft = draft.ok_or_else(|| CliError::no("no customers"))?;
-            let checked = Journey::compile(&draft.text, &Known::default());
-            let compiled = checked.map_err(|problems| {
-                let first = problems.first().map(ToString::to_string);
-                let first = first.unwrap_or_default();
-                CliError::no(format!("cannot generate a journey from these paths: {first}"))
-            })?;
+            let draft = Draft::new(log, &args.journey, &along, &opened.query.goals)
+                .ok_or_else(|| CliError::no("no customers"))?;
+            let compiled =
+                Journey::compile(&draft.text, &Known::default()).map_err(|problems| {
+                    let first = problems.first().map(ToString::to_string).unwrap_or_default();
+                    CliError::no(format!("cannot generate a journey from these paths: {first}"))
+                })?;
             let compiled = Arc::new(compiled.compiled);
             let proof = draft.prove(log, |signals| replay::stages(&compiled, signals));
             (draft.text, proof)
@@ -66,8 +64,10 @@ pub(super) async fn run(
             let client = global.client().await?;
             let top = u32::try_from(args.variants).unwrap_or(u32::MAX);
             let config = config.to_string();
-            let answer = client.draft_from_paths(&args.journey, &config, top);
-            let answer = answer.await.map_err(CliError::reading)?;
+            let answer = client
+                .draft_from_paths(&args.journey, &config, top)
+                .await
+                .map_err(CliError::reading)?;
             output.missing(&answer.missing_shards);
             let proof = answer.proof.unwrap_or_default();
             let proof =

@@ -34,8 +34,7 @@ pub(super) async fn run(
     let mut config = args.log.asked(global).await?;
     config["drift"] = json!({ "days": args.days, "before": args.before });
     let log = &args.log;
-    let found = log.reports_on(config, Wanted::of(key::DRIFT.name()), global, output);
-    let found = found.await?;
+    let found = log.reports_on(config, Wanted::of(key::DRIFT.name()), global, output).await?;
     let drift = found.read(&key::DRIFT)?;
     let changed = drift.changed > 0;
     if output.json() {
@@ -48,8 +47,7 @@ pub(super) async fn run(
 
 fn show(found: &Drift, changed: bool, output: &mut Output) {
     let [before, since, until] = [&found.before, &found.since, &found.until].map(|time| {
-        let minute = time.as_ref().and_then(|time| time.get(..16));
-        minute.map(|time| time.replace('T', " "))
+        time.as_ref().and_then(|time| time.get(..16)).map(|time| time.replace('T', " "))
     });
     let (Some(before), Some(since), Some(until)) = (before, since, until) else {
         return output.talk("there are no events to compare");

@@ -58,8 +58,9 @@ impl LeftOut {
     }
 
     pub fn json(&self) -> Value {
-        let rows = self.0.iter();
-        rows.map(|r| json!({ "events": r.events, "why": r.example, "first_line": r.line }))
+        self.0
+            .iter()
+            .map(|r| json!({ "events": r.events, "why": r.example, "first_line": r.line }))
             .collect()
     }
 
@@ -127,8 +128,8 @@ pub(super) fn log(
     let keys = Keys::new(query);
     let properties = properties(query)?;
     let sources = properties.iter();
-    let sources = Sources::read(sources.map(|(name, text)| (&**name, &**text)));
-    let sources = sources.map_err(|why| invalid(&why))?;
+    let sources = Sources::read(sources.map(|(name, text)| (&**name, &**text)))
+        .map_err(|why| invalid(&why))?;
     let mut inputs = Vec::new();
     for path in files {
         let mut mapping = mapping(path, query, flags, &keys)?;

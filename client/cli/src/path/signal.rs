@@ -136,8 +136,8 @@ pub(super) async fn run(
     if output.json() {
         output.value(&json!({ "customers": customers.len(), "fates": fates, "failed": left }));
     } else {
-        let fates = fates.iter().map(|(fate, n)| format!("{} {fate}", count(*n)));
-        let fates: Vec<String> = fates.collect();
+        let fates: Vec<String> =
+            fates.iter().map(|(fate, n)| format!("{} {fate}", count(*n))).collect();
         output.data(format_args!("{total} customers: {}", fates.join(", ")));
     }
     if left > 0 {
@@ -152,7 +152,11 @@ pub(super) async fn run(
 
 /// Lists each customer once, even if they have several paths.
 fn customers(found: Cases) -> Vec<(String, String)> {
-    let rows = found.cases.into_iter();
-    let named = rows.filter_map(|row| Some((row.identifier?, row.case)));
-    named.collect::<BTreeSet<_>>().into_iter().collect()
+    found
+        .cases
+        .into_iter()
+        .filter_map(|row| Some((row.identifier?, row.case)))
+        .collect::<BTreeSet<_>>()
+        .into_iter()
+        .collect()
 }

@@ -13,15 +13,16 @@ pub(super) async fn run(
     provider: &str,
     output: &mut Output,
 ) -> Result<Exit, CliError> {
-    let begun = client.begin_login_test(provider).await;
-    let begun = begun.map_err(CliError::reading)?;
+    let begun = client.begin_login_test(provider).await.map_err(CliError::reading)?;
     output.talk(format_args!(
         "Open this URL in any browser and log in, then paste the URL that you are sent back to:\n\n{}\n",
         begun.url
     ));
     let redirected = prompt::line("URL").await?;
-    let test = client.finish_login_test(provider, &begun.secret, &redirected);
-    let test = test.await.map_err(CliError::reading)?;
+    let test = client
+        .finish_login_test(provider, &begun.secret, &redirected)
+        .await
+        .map_err(CliError::reading)?;
     if output.json() {
         output.value(&to_json(&test));
     } else {
@@ -57,9 +58,12 @@ fn verdict(test: &LoginTest) -> String {
     if !test.refusal.is_empty() {
         return format!("A real login would fail with: {}", test.refusal);
     }
-    let grants = test.grants.iter();
-    let grants = grants.map(|grant| format!("{} in {}", grant.profile, grant.workspace));
-    let grants = grants.collect::<Vec<_>>().join(", ");
+    let grants = test
+        .grants
+        .iter()
+        .map(|grant| format!("{} in {}", grant.profile, grant.workspace))
+        .collect::<Vec<_>>()
+        .join(", ");
     if test.has_account {
         return format!("A real login would succeed, with {grants}.");
     }

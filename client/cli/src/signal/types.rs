@@ -43,8 +43,7 @@ pub(super) async fn types(
     output: &mut Output,
 ) -> Result<Exit, CliError> {
     let client = global.client().await?;
-    let listed = client.signal_types(args.kind.as_deref()).await;
-    let listed = listed.map_err(CliError::reading)?;
+    let listed = client.signal_types(args.kind.as_deref()).await.map_err(CliError::reading)?;
     match (&args.kind, listed.types.as_slice()) {
         (Some(kind), []) => {
             let text = format!("no signal of type {kind} has been received");
@@ -155,8 +154,7 @@ pub(super) async fn tail(
     };
     let mut missing = Vec::new();
     loop {
-        let page = client.recent_signals(request.clone()).await;
-        let page = page.map_err(CliError::reading)?;
+        let page = client.recent_signals(request.clone()).await.map_err(CliError::reading)?;
         if page.skipped {
             output.talk("some signals were skipped because they arrived too quickly");
         }
@@ -196,8 +194,10 @@ fn print(recent: v1::RecentSignal, output: &mut Output) {
     } else if receipt.parts.is_empty() {
         "no_match".to_owned()
     } else {
-        let parts = receipt.parts.into_iter();
-        let parts = parts.map(|part| format!("{} {}", part.journey, show::fate(part.fate)));
+        let parts = receipt
+            .parts
+            .into_iter()
+            .map(|part| format!("{} {}", part.journey, show::fate(part.fate)));
         Vec::from_iter(parts).join("; ")
     };
     let line = format!(

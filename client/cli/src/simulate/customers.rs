@@ -73,8 +73,9 @@ impl<'a> Customers<'a> {
         let row = next.row;
         let signal = row.signal.and_then(|signal| {
             let converted = converted(&signal)?;
-            let key = self.simulation.key_for(&converted.identifiers);
-            key.map_err(|message| RowError { column: "identifiers".to_owned(), message })?;
+            self.simulation
+                .key_for(&converted.identifiers)
+                .map_err(|message| RowError { column: "identifiers".to_owned(), message })?;
             Ok((converted, signal))
         });
         let (converted, signal) = match signal {

@@ -59,8 +59,7 @@ impl Types {
 
 /// Keeps only letters and digits, in lower case.
 fn plain(kind: &str) -> String {
-    let signs = kind.chars().filter(|c| c.is_alphanumeric());
-    signs.flat_map(char::to_lowercase).collect()
+    kind.chars().filter(|c| c.is_alphanumeric()).flat_map(char::to_lowercase).collect()
 }
 
 #[cfg(test)]

@@ -35,8 +35,8 @@ pub(super) async fn list(
 ) -> Result<Exit, CliError> {
     let client = global.client().await?;
     if let Some(revision) = args.revision {
-        let found = client.template_revision(&args.name, revision).await;
-        let found = found.map_err(CliError::reading)?;
+        let found =
+            client.template_revision(&args.name, revision).await.map_err(CliError::reading)?;
         if output.json() {
             let mut value = to_json(&found);
             value["text"] = found.text.into();
@@ -46,8 +46,7 @@ pub(super) async fn list(
         }
         return Ok(Exit::Done);
     }
-    let revisions = client.template_history(&args.name).await;
-    let revisions = revisions.map_err(CliError::reading)?;
+    let revisions = client.template_history(&args.name).await.map_err(CliError::reading)?;
     if output.json() {
         output.value(&revisions.iter().map(to_json).collect());
         return Ok(Exit::Done);

@@ -91,8 +91,7 @@ pub(crate) async fn set_up(
     email: &str,
     output: &mut Output,
 ) -> Result<(String, String), CliError> {
-    let generated = client.generate_authenticator_key(email).await;
-    let generated = generated.map_err(CliError::reading)?;
+    let generated = client.generate_authenticator_key(email).await.map_err(CliError::reading)?;
     if std::io::stderr().is_terminal() {
         output.talk("Scan this with your authenticator app, or enter the key below.");
         output.talk(draw(&generated.qr_rows));

@@ -73,8 +73,7 @@ pub(super) async fn run(
                 revoke_tokens,
             };
             let response = if dry_run {
-                let preview = client.preview_removal(request.clone()).await;
-                preview.map_err(CliError::reading)?
+                client.preview_removal(request.clone()).await.map_err(CliError::reading)?
             } else {
                 client.offboard_person(request.clone()).await?
             };
@@ -86,8 +85,8 @@ pub(super) async fn run(
             }
         }
         OffboardingCommand::Disable { person: PersonArgs { person, place }, revoke_tokens } => {
-            let disabled = client.disable_person(place.name(global), &person, revoke_tokens);
-            let disabled = disabled.await?;
+            let disabled =
+                client.disable_person(place.name(global), &person, revoke_tokens).await?;
             let person = disabled.person.unwrap_or_default();
             let offboarding = disabled.offboarding.unwrap_or_default();
             if output.json() {
@@ -109,8 +108,8 @@ pub(super) async fn run(
             }
         }
         OffboardingCommand::EndSessions { person: PersonArgs { person, place }, session } => {
-            let ended = client.end_sessions_of(place.name(global), &person, session.as_deref());
-            let ended = ended.await?;
+            let ended =
+                client.end_sessions_of(place.name(global), &person, session.as_deref()).await?;
             if ended.ended == 0 && session.is_some() {
                 return Err(CliError::no(format!(
                     "{person} has no such session; list theirs with `sojourn user sessions {person}`"

@@ -150,8 +150,13 @@ impl Builder {
         let (views, view) = watch::channel(Arc::default());
         // The path of a socket may contain commas.
         let is_list = !self.server.starts_with("unix:");
-        let seeds = self.server.split(|c| is_list && c == ',').map(str::trim);
-        let seeds: Vec<String> = seeds.filter(|s| !s.is_empty()).map(str::to_owned).collect();
+        let seeds: Vec<String> = self
+            .server
+            .split(|c| is_list && c == ',')
+            .map(str::trim)
+            .filter(|s| !s.is_empty())
+            .map(str::to_owned)
+            .collect();
         let transport = Transport::new(&seeds, &self.token, &self.tls)?;
         Ok((Nodes::new(&seeds, transport, self.deadline, view)?, views))
     }

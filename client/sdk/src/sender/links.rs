@@ -65,8 +65,11 @@ pub(super) struct Links {
 impl Links {
     /// The links that are open.
     pub fn open(&self) -> BTreeMap<LinkId, Address> {
-        let open = self.links.iter().filter(|(_, l)| matches!(l.state, State::Open(_)));
-        open.map(|(id, l)| (*id, l.address.clone())).collect()
+        self.links
+            .iter()
+            .filter(|(_, l)| matches!(l.state, State::Open(_)))
+            .map(|(id, l)| (*id, l.address.clone()))
+            .collect()
     }
 
     pub fn any_open(&self) -> bool {
@@ -185,14 +188,15 @@ impl Link {
 
 /// Returns the error of a signal that arrived after the stream's token was revoked, but before the stream was closed.
 fn rejection(answers: &v1::StreamResponse) -> Option<Error> {
-    let mut results = answers.acks.iter().filter_map(|ack| ack.result.as_ref()?.result.as_ref());
-    results.find_map(|result| match result {
-        v1::item_result::Result::Error(item)
-            if item.code == tonic::Code::Unauthenticated as i32 =>
-        {
-            Some(Error::of_item(item))
+    answers.acks.iter().filter_map(|ack| ack.result.as_ref()?.result.as_ref()).find_map(|result| {
+        match result {
+            v1::item_result::Result::Error(item)
+                if item.code == tonic::Code::Unauthenticated as i32 =>
+            {
+                Some(Error::of_item(item))
+            }
+            _ => None,
         }
-        _ => None,
     })
 }
 

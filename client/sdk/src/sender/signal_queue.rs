@@ -165,17 +165,24 @@ impl SignalQueue {
             return;
         }
         let before = std::mem::replace(&mut self.routes, routes);
-        let moved = self.entries.iter().filter(|(_, e)| {
-            matches!(e.state, State::Pausing(_))
-                && e.avoid.is_some()
-                && before.link(e.customer, None) != self.routes.link(e.customer, None)
-        });
-        let moved: Vec<u64> = moved.map(|(number, _)| *number).collect();
+        let moved: Vec<u64> = self
+            .entries
+            .iter()
+            .filter(|(_, e)| {
+                matches!(e.state, State::Pausing(_))
+                    && e.avoid.is_some()
+                    && before.link(e.customer, None) != self.routes.link(e.customer, None)
+            })
+            .map(|(number, _)| *number)
+            .collect();
         for number in moved {
             self.make_ready(number);
         }
-        let waiting = std::mem::take(&mut self.ready).into_values();
-        let mut numbers: Vec<u64> = waiting.flatten().map(|Reverse(number)| number).collect();
+        let mut numbers: Vec<u64> = std::mem::take(&mut self.ready)
+            .into_values()
+            .flatten()
+            .map(|Reverse(number)| number)
+            .collect();
         numbers.append(&mut self.homeless);
         for number in numbers {
             if matches!(self.entries.get(&number), Some(e) if matches!(e.state, State::Ready(_))) {

@@ -54,8 +54,7 @@ impl TlsFiles {
                     format!("cannot use the private key {}: {error}", key.display())
                 };
                 let private = PrivateKeyDer::from_pem_file(key).map_err(|e| unusable(&e))?;
-                let config = builder.with_client_auth_cert(chain, private);
-                config.map_err(|e| unusable(&e))?
+                builder.with_client_auth_cert(chain, private).map_err(|e| unusable(&e))?
             }
             _ => return Err("a client certificate needs both SOJOURN_CERT and SOJOURN_KEY".into()),
         };

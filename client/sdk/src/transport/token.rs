@@ -164,8 +164,9 @@ fn header(token: &str) -> Result<AsciiMetadataValue, String> {
     if token.is_empty() {
         return Err("it is empty".to_owned());
     }
-    let value = format!("Bearer {token}").parse::<AsciiMetadataValue>().ok();
-    let mut value = value
+    let mut value = format!("Bearer {token}")
+        .parse::<AsciiMetadataValue>()
+        .ok()
         .filter(|_| token.bytes().all(|byte| byte.is_ascii_graphic()))
         .ok_or("expected only the token, on one line and without spaces")?;
     value.set_sensitive(true);

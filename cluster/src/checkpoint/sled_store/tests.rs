@@ -61,9 +61,9 @@ fn a_chunk_that_an_earlier_version_stored_whole_is_read() {
     let (store, _) = SledStore::open(&dir.path().join("c"), 1 << 20).expect("opens");
     let chunk = bytes(7, 300_000);
     let key = [0, 0, 0, 0, 0, 0, 0, 3, 0, 0, 0, 0, 0, 0, 0, 1, 0, 0, 0, 0];
-    let stored =
-        store.with("storing as before", |open| open.chunks.insert(key, chunk.as_slice()).map(drop));
-    stored.expect("stores");
+    store
+        .with("storing as before", |open| open.chunks.insert(key, chunk.as_slice()).map(drop))
+        .expect("stores");
     store.put_chunks(A, 1, 1, &[bytes(8, 20_000)]).expect("stores");
     let mut found = Vec::new();
     let read = store.read_chunks(A, 1, &mut |number, chunk| {
@@ -84,8 +84,7 @@ fn the_space_of_deleted_chunks_is_reused() {
         let chunks = [bytes(1, size)];
         for generation in 1..=20_u32 {
             for first in 0..each {
-                let stored = store.put_chunks(A, generation.into(), first as u32, &chunks);
-                stored.expect("stores");
+                store.put_chunks(A, generation.into(), first as u32, &chunks).expect("stores");
             }
             store.flush(A).expect("flushes");
             while store.delete_chunks(A, u64::from(generation) - 1, 100).expect("removes") == 100 {}

@@ -75,9 +75,11 @@ impl Inquiry {
 
     /// The peers that have not answered yet, or are ahead of a log that ends at `own_last`.
     pub(super) fn peers_to_ask(&self, own_last: Option<LogId>) -> Vec<NodeId> {
-        let witnesses = self.witnesses.iter();
-        let unmatched = witnesses.filter(|(_, witness)| !witness.is_matched_by(own_last));
-        unmatched.map(|(peer, _)| *peer).collect()
+        self.witnesses
+            .iter()
+            .filter(|(_, witness)| !witness.is_matched_by(own_last))
+            .map(|(peer, _)| *peer)
+            .collect()
     }
 
     /// Records a round of roll calls that `took` this long. `voter_sets` has the group's voters, or
@@ -135,9 +137,12 @@ impl Inquiry {
     /// one, and it has every committed entry, so the silent peers can add nothing.
     fn has_heard_latest_leader(&self, voter_sets: &[BTreeSet<NodeId>]) -> bool {
         let leader = self.highest_vote.leader_id;
-        let witnesses = self.witnesses.iter();
-        let supporters = witnesses.filter(|(_, witness)| witness.supports == Some(leader));
-        let supporters: BTreeSet<NodeId> = supporters.map(|(peer, _)| *peer).collect();
+        let supporters: BTreeSet<NodeId> = self
+            .witnesses
+            .iter()
+            .filter(|(_, witness)| witness.supports == Some(leader))
+            .map(|(peer, _)| *peer)
+            .collect();
         supporters.contains(&leader.node_id) && form_majority(&supporters, voter_sets)
     }
 

@@ -63,8 +63,11 @@ impl RaftLogStorage<TypeConfig> for GroupLog {
             key: MetaKey::Vote,
             value: format::encode_vote(vote),
         };
-        let written = self.inner.writer.write_and_wait([op]).await;
-        written.map_err(|failure| StorageIoError::write_vote(AnyError::error(failure)))?;
+        self.inner
+            .writer
+            .write_and_wait([op])
+            .await
+            .map_err(|failure| StorageIoError::write_vote(AnyError::error(failure)))?;
         let mut state = self.inner.state.lock();
         (state.vote, state.saving_vote) = (Some(*vote), None);
         Ok(())

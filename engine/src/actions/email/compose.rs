@@ -156,8 +156,11 @@ impl EmailAction {
                 ..Content::default()
             });
         };
-        let chosen = to.as_ref().and_then(|to| templates.choose_for(name, to));
-        let Some(saved) = chosen.or_else(|| templates.get(name)) else {
+        let Some(saved) = to
+            .as_ref()
+            .and_then(|to| templates.choose_for(name, to))
+            .or_else(|| templates.get(name))
+        else {
             return Err(format!(
                 "template `{name}` does not exist: create it with `sojourn template put {name} FILE`"
             ));

@@ -53,19 +53,20 @@ impl Inbox {
     pub fn list(&self, workspace: &str, to: &str) -> Vec<InboxMessage> {
         let to = to.trim().to_lowercase();
         let contents = self.contents.lock();
-        let ours = contents.messages.iter().rev().filter(|m| m.0 == workspace);
-        let summaries = ours.filter_map(|(_, message)| {
-            let mut message = message.clone();
-            let recipient = if let Some(request) = &mut message.request {
-                request.body = String::new();
-                request.to.to_lowercase()
-            } else {
-                let email = message.email.as_mut()?;
-                (email.text, email.html) = (None, None);
-                email.to.to_lowercase()
-            };
-            recipient.contains(&to).then_some(message)
-        });
+        let summaries = contents.messages.iter().rev().filter(|m| m.0 == workspace).filter_map(
+            |(_, message)| {
+                let mut message = message.clone();
+                let recipient = if let Some(request) = &mut message.request {
+                    request.body = String::new();
+                    request.to.to_lowercase()
+                } else {
+                    let email = message.email.as_mut()?;
+                    (email.text, email.html) = (None, None);
+                    email.to.to_lowercase()
+                };
+                recipient.contains(&to).then_some(message)
+            },
+        );
         summaries.collect()
     }
 
@@ -80,8 +81,11 @@ impl Inbox {
     /// Finds a message by ID, including its body.
     pub fn get(&self, workspace: &str, id: &str) -> Option<InboxMessage> {
         let contents = self.contents.lock();
-        let mut messages = contents.messages.iter().rev();
-        let found = messages.find(|(space, message)| space == workspace && message.id == id);
+        let found = contents
+            .messages
+            .iter()
+            .rev()
+            .find(|(space, message)| space == workspace && message.id == id);
         found.map(|(_, message)| message.clone())
     }
 }

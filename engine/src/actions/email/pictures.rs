@@ -42,8 +42,11 @@ pub(super) fn link(html: &mut String, library: &Library, base: Option<&str>) -> 
         };
         linked.push_str(&tag.rewrite(|attribute| {
             let key = attribute.name.as_str();
-            let name = attribute.value.trim().strip_prefix(SCHEME);
-            let name = name.filter(|_| matches!(key, "src" | "background" | "href"))?;
+            let name = attribute
+                .value
+                .trim()
+                .strip_prefix(SCHEME)
+                .filter(|_| matches!(key, "src" | "background" | "href"))?;
             let Some(picture) = library.picture(name) else {
                 let name = short(name);
                 problem = Some(format!("picture `{name}` does not exist: upload it first"));

@@ -251,8 +251,12 @@ impl Relay {
     /// every attempt at one message.
     pub(super) async fn turn(&self, key: &str, priority: Priority) -> Turn {
         let limits = || Some(self.limits.clone());
-        let turn = self.limiter.enqueue(priority).turn(limits, std::future::pending::<()>).await;
-        let mut turn = turn.unwrap_or_else(|| unreachable!("the relay's limits are always there"));
+        let mut turn = self
+            .limiter
+            .enqueue(priority)
+            .turn(limits, std::future::pending::<()>)
+            .await
+            .unwrap_or_else(|| unreachable!("the relay's limits are always there"));
         turn.attempts(xxhash_rust::xxh3::xxh3_64(key.as_bytes()));
         turn
     }

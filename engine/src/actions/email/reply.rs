@@ -121,8 +121,7 @@ fn enhanced_status(text: &str) -> Option<(u16, u16)> {
         is_status.then_some((subject.parse().ok()?, detail.parse().ok()?))
     };
     let mut words = text.split_whitespace();
-    let first = words.next().and_then(parse);
-    first.or_else(|| words.filter(|word| word.contains('#')).find_map(parse))
+    words.next().and_then(parse).or_else(|| words.filter(|word| word.contains('#')).find_map(parse))
 }
 
 #[cfg(test)]

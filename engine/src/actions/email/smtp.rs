@@ -196,9 +196,10 @@ async fn expect(
     within: Duration,
     exchange: impl Future<Output = Result<Response, Error>>,
 ) -> Result<String, SendError> {
-    let reply =
-        tokio::time::timeout(within, exchange).await.map_err(|_| timed_out(what, within))?;
-    let reply = reply.map_err(|error| refusal(step, what, &error, to.as_ref()))?;
+    let reply = tokio::time::timeout(within, exchange)
+        .await
+        .map_err(|_| timed_out(what, within))?
+        .map_err(|error| refusal(step, what, &error, to.as_ref()))?;
     let text =
         shorten(&format!("{} {}", reply.code(), reply.message().collect::<Vec<_>>().join(" ")));
     if accepted.iter().any(|code| reply.has_code(*code)) {

@@ -251,8 +251,7 @@ fn markers(marked: &Marked) -> impl Iterator<Item = (&str, String)> {
 
 /// Warnings about the links and images that cannot work.
 pub(super) fn link_warnings(html: &str) -> Vec<String> {
-    let broken = broken_links::find(html).into_iter();
-    broken.map(link_warning).collect()
+    broken_links::find(html).into_iter().map(link_warning).collect()
 }
 
 fn link_warning(link: broken_links::BrokenLink) -> String {

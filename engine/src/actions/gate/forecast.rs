@@ -124,8 +124,8 @@ impl Forecast<'_> {
         let mut has_bypassed = false;
         for defined in journey.actions() {
             let mut owed = started.iter().flat_map(|execution| &execution.owed);
-            let action = owed.find(|owed| owed.action.place == defined.place);
-            let action = action.map(|owed| &owed.action);
+            let action =
+                owed.find(|owed| owed.action.place == defined.place).map(|owed| &owed.action);
             let mut failed = started.iter().flat_map(|execution| &execution.failed);
             if self.is_message(defined, action) {
                 all.push(match started.zip(action) {

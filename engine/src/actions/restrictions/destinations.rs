@@ -168,8 +168,11 @@ impl Destinations {
             return Ok(None);
         };
         let port = url.port_or_known_default();
-        let entries = list.entries.iter().filter_map(|text| Destination::parse(text).ok());
-        let entries = entries.filter(|entry| entry.port.is_none() || entry.port == port);
+        let entries = list
+            .entries
+            .iter()
+            .filter_map(|text| Destination::parse(text).ok())
+            .filter(|entry| entry.port.is_none() || entry.port == port);
         let allowed = Destinations(entries.map(|entry| entry.hosts).collect());
         let host = url.host_str().unwrap_or_default();
         let is_possible = match url.host() {
@@ -192,8 +195,9 @@ impl Destinations {
     /// Whether a host may be reached at this address.
     pub fn allows(&self, host: &str, address: IpAddr) -> bool {
         let is_public = special(address).is_none();
-        let mut all = self.0.iter();
-        all.any(|hosts| hosts.has_network_of(address) || (is_public && hosts.has_name(host)))
+        self.0
+            .iter()
+            .any(|hosts| hosts.has_network_of(address) || (is_public && hosts.has_name(host)))
     }
 
     /// A warning about a URL that has passed [`Destinations::check`] only because its host might be in a listed network.

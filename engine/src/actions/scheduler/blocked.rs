@@ -33,8 +33,11 @@ impl Blocked {
 
 impl Scheduler {
     pub(super) fn block(&mut self, who: &CustomerKey) {
-        let waiting = self.blocked.waiting.entry(who.workspace.clone());
-        waiting.or_default().note(who.hash, Some(AT_ONCE));
+        self.blocked
+            .waiting
+            .entry(who.workspace.clone())
+            .or_default()
+            .note(who.hash, Some(AT_ONCE));
     }
 
     /// Wakes the customers and workers of the workspaces that may send again.

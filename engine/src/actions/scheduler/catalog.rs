@@ -69,8 +69,11 @@ impl Scheduler {
         self.each(workspace, true, |who, customer| {
             for execution in &customer.executions {
                 let there = |o: &&Owed| o.action.kind.has_endpoint() && o.action.to == endpoint;
-                let later = execution.owed.iter().filter(there);
-                let later = later.filter(|o| o.next.is_some_and(|next| next > now));
+                let later = execution
+                    .owed
+                    .iter()
+                    .filter(there)
+                    .filter(|o| o.next.is_some_and(|next| next > now));
                 waiting.extend(later.map(|o| (who(), ExecutionKey::of(execution), o.number)));
             }
         });

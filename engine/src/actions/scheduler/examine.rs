@@ -74,11 +74,9 @@ impl Scheduler {
             return false;
         };
         let audiences = &view.workspace_or_empty(&customer.workspace).audiences;
-        let kinds = view
-            .version_of(&customer.workspace, execution)
+        view.version_of(&customer.workspace, execution)
             .into_iter()
-            .flat_map(|version| &version.listens);
-        kinds
+            .flat_map(|version| &version.listens)
             .filter_map(|kind| customer.customer.audiences.get(Key::of(notice_of(kind)?.0)))
             .filter_map(|entry| Some((entry.since, audiences.notice_due(entry)?)))
             .any(|notice| goes_first(notice, gap, timer, self.started, now))
@@ -224,9 +222,12 @@ impl Scheduler {
                 // This message waits for an earlier action, whose result triggers another examination. Also schedule one for
                 // the time at which the message stops waiting.
                 (Standing::Queued, _) => {
-                    let pending = execution.owed.iter();
-                    let ends = pending.filter_map(|o| screen::patience_ends(o, Some(resumed)));
-                    ends.filter(|end| *end > now).for_each(&mut later);
+                    execution
+                        .owed
+                        .iter()
+                        .filter_map(|o| screen::patience_ends(o, Some(resumed)))
+                        .filter(|end| *end > now)
+                        .for_each(&mut later);
                 }
                 (Standing::Paused(_), _) => later(now.plus(WHILE_PAUSED)),
                 (Standing::Withdrawn(reason), _) => {

@@ -111,8 +111,8 @@ impl LagTracker {
         let mut lag = context.lag.lock();
         let firsts = [due.first_time(), self.overdue.first_time()];
         lag.first_due = firsts.into_iter().flatten().min();
-        let kinds = self.counts.iter();
-        let oldest = kinds.filter_map(|(kind, counts)| Some((*kind, *counts.keys().next()?)));
+        let oldest =
+            self.counts.iter().filter_map(|(kind, counts)| Some((*kind, *counts.keys().next()?)));
         lag.queued_since.clear();
         lag.queued_since.extend(oldest);
     }

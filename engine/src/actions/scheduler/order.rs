@@ -26,6 +26,5 @@ pub(super) fn waiting(view: &View, customer: &CustomerState) -> HashSet<(usize, 
         let record = record_of(definition.map(|d| &**d), action);
         record.is_some_and(|record| !busy.insert((action.to.clone(), record)))
     });
-    let waiting = pending.into_iter();
-    waiting.map(|(position, owed)| (position, owed.number)).collect()
+    pending.into_iter().map(|(position, owed)| (position, owed.number)).collect()
 }

@@ -23,8 +23,8 @@ pub(super) fn sign(oauth: &OAuth2, credential: &str, now: i64) -> Result<String,
              service account's JSON key file"
         )
     })?;
-    let issuer = Some(oauth.client_id.as_str()).filter(|id| !id.is_empty());
-    let issuer = issuer
+    let issuer = Some(oauth.client_id.as_str())
+        .filter(|id| !id.is_empty())
         .or(file["client_email"].as_str())
         .ok_or("the definition needs `client_id`, because the key does not name its account")?;
 

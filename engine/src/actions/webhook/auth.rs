@@ -163,8 +163,11 @@ impl Exchange<'_> {
             }
         }
         let request = request.header(CONTENT_TYPE, FORM).header(ACCEPT, "application/json");
-        let sent = request.body(exchange::encode_form(&form)).send().await;
-        let response = sent.map_err(|error| self.unreached(&origin, error))?;
+        let response = request
+            .body(exchange::encode_form(&form))
+            .send()
+            .await
+            .map_err(|error| self.unreached(&origin, error))?;
         let status = response.status();
         let (body, _) = exchange::read(response, WEBHOOK_ANSWER_BYTES, self.sender.timeout()).await;
         let body: serde_json::Value = serde_json::from_slice(&body).unwrap_or_default();

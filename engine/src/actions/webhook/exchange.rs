@@ -49,8 +49,8 @@ impl Unsigned {
         if !request.query.is_empty() {
             url.query_pairs_mut().extend_pairs(&request.query);
         }
-        let method = Method::from_bytes(request.method.as_bytes());
-        let method = method.map_err(|why| unsent(why.to_string()))?;
+        let method =
+            Method::from_bytes(request.method.as_bytes()).map_err(|why| unsent(why.to_string()))?;
         let (content_type, body) = match request.payload {
             Payload::Empty => (None, Bytes::new()),
             Payload::Json(json) => (Some("application/json"), Bytes::from(json)),
@@ -79,8 +79,8 @@ pub(super) fn seconds_now() -> i64 {
 
 impl<'a> Exchange<'a> {
     pub fn new(sender: Sender<'a>) -> Result<Exchange<'a>, Failed> {
-        let base = Url::parse(sender.url());
-        let base = base.map_err(|why| unsent(format!("the endpoint's URL is not valid: {why}")))?;
+        let base = Url::parse(sender.url())
+            .map_err(|why| unsent(format!("the endpoint's URL is not valid: {why}")))?;
         let mut exchange = Exchange {
             sender,
             redactor: Redactor::default(),

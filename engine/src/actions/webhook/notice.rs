@@ -73,15 +73,19 @@ impl Notice {
         let call = definition.call(&self.action())?;
         let request = call.request(&self.id, self.body.clone())?;
         let mut exchange = Exchange::new(sender).map_err(|failed| failed.error)?;
-        let sent = exchange.send(&self.id, request, definition.auth.as_ref());
-        let response = sent.await.map_err(|failed| failed.error)?;
+        let response = exchange
+            .send(&self.id, request, definition.auth.as_ref())
+            .await
+            .map_err(|failed| failed.error)?;
         let status = response.status();
         if status.is_success() && !call.has_success_rule() {
             return Ok(());
         }
-        let asked = response.headers().get(http::header::RETRY_AFTER);
-        let asked = asked.and_then(|value| value.to_str().ok());
-        let retry_after = asked.map_or(Duration::ZERO, |text| retry_after(text, clock::wall()));
+        let retry_after = response
+            .headers()
+            .get(http::header::RETRY_AFTER)
+            .and_then(|value| value.to_str().ok())
+            .map_or(Duration::ZERO, |text| retry_after(text, clock::wall()));
         let headers = header_map(response.headers(), &exchange.redactor);
         let (bytes, _) = exchange::read(response, WEBHOOK_ANSWER_BYTES, timeout).await;
         let text = |_| Value::String(String::from_utf8_lossy(&bytes).into_owned());

@@ -132,8 +132,10 @@ pub(super) async fn interpret(
         (_, quoted) if quoted.is_empty() => quoted,
         (_, quoted) => format!(": {quoted}"),
     };
-    let rest = header(RETRY_AFTER).map_or(Duration::ZERO, |v| retry_after(&v, clock::wall()));
-    let rest = rest.max(call.retry_after(&response)).min(LASTS);
+    let rest = header(RETRY_AFTER)
+        .map_or(Duration::ZERO, |v| retry_after(&v, clock::wall()))
+        .max(call.retry_after(&response))
+        .min(LASTS);
     let error = format!("{who} answered {}{explanation}", status_line(status));
     let failed = answered(&who, status, &explanation, rest);
     Err(match status {
@@ -177,8 +179,7 @@ pub(super) fn opt_out(endpoint: &str, address: String) -> Suppression {
 }
 
 pub(super) fn header_map(headers: &HeaderMap, redactor: &Redactor) -> Value {
-    let visible = headers.iter().filter(|(name, _)| **name != SET_COOKIE);
-    let entries = visible.map(|(name, value)| {
+    let entries = headers.iter().filter(|(name, _)| **name != SET_COOKIE).map(|(name, value)| {
         let value = String::from_utf8_lossy(value.as_bytes()).into_owned();
         (name.as_str().to_owned(), Value::String(value))
     });

@@ -43,8 +43,10 @@ impl Redactor {
     }
 
     fn mask(&self, text: &str, shortest: usize) -> String {
-        let secrets = self.0.iter().filter(|secret| secret.len() >= shortest);
-        secrets.fold(text.to_owned(), |text, secret| escapes::replace(&text, secret, MASK))
+        self.0
+            .iter()
+            .filter(|secret| secret.len() >= shortest)
+            .fold(text.to_owned(), |text, secret| escapes::replace(&text, secret, MASK))
     }
 
     /// Masks every secret in a text, however short.

@@ -271,8 +271,8 @@ fn show(
     now: i64,
     request: Request,
 ) -> Result<v1::TrialRequest, String> {
-    let base = Url::parse(sender.url());
-    let mut base = base.map_err(|why| format!("the endpoint's URL is not valid: {why}"))?;
+    let mut base = Url::parse(sender.url())
+        .map_err(|why| format!("the endpoint's URL is not valid: {why}"))?;
     if sender.has_credential(credential::URL) {
         base.set_path(MASK);
         base.set_query(None);

@@ -44,8 +44,7 @@ impl Shard {
     }
 
     fn with_actors(&self) -> usize {
-        let stays = self.awake.values();
-        stays.filter(|s| self.arrivals.keeps_actors(**s)).count()
+        self.awake.values().filter(|s| self.arrivals.keeps_actors(**s)).count()
     }
 }
 

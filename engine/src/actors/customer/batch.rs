@@ -47,14 +47,12 @@ fn known_answer(record: &CustomerState, batch: u64, id: ExecutionId) -> Option<A
 
 /// Why an execution would not receive a signal, although the signal as a whole would be accepted.
 fn refusal_in(draft: &Draft, execution: &Execution) -> Option<String> {
-    let parts = draft.changes.parts.iter();
-    let of_journey = parts.filter(|part| part.journey == execution.journey);
+    let of_journey = draft.changes.parts.iter().filter(|part| part.journey == execution.journey);
     let is_own =
         |part: &DecisionPart| part.run == execution.run && part.instance == execution.instance;
     // If the execution has no part in the decision, look for a refusal by the whole journey (run 0).
     let has_own = of_journey.clone().any(is_own);
-    let mut parts = of_journey.filter(|part| is_own(part) || !has_own && part.run == 0);
-    parts.find_map(|part| {
+    of_journey.filter(|part| is_own(part) || !has_own && part.run == 0).find_map(|part| {
         if let Some(reason) = part.refusal() {
             return Some(reason.to_owned());
         }
@@ -134,8 +132,12 @@ impl AwakeCustomer {
         batch: &CatalogBatch,
         input: &Input,
     ) -> Result<Option<Answer>, Reply> {
-        let receipt = self.id_of(input).map(|id| self.first_receipt(id, 0));
-        let receipt = receipt.transpose().map_err(Reply::internal)?.flatten();
+        let receipt = self
+            .id_of(input)
+            .map(|id| self.first_receipt(id, 0))
+            .transpose()
+            .map_err(Reply::internal)?
+            .flatten();
         Ok(match batch.state() {
             _ if receipt.is_some() => Some(Answer::Done),
             BatchState::Running => None,
@@ -167,8 +169,7 @@ impl AwakeCustomer {
         let mut marks = vec![subject(&targets[0]).mark(BatchOutcome::Done)];
         if input.signal().is_some() {
             marks.push(Subject::customer(batch).mark(BatchOutcome::Done));
-            let others = targets[1..].iter();
-            let reached = others.filter(|other| refusal_in(&draft, other).is_none());
+            let reached = targets[1..].iter().filter(|other| refusal_in(&draft, other).is_none());
             marks.extend(reached.map(|other| subject(other).reached()));
         }
         Ok(Response::Decision(with_marks(draft, marks)))
@@ -220,8 +221,8 @@ impl AwakeCustomer {
         match operation {
             Operation::Signal(signal) => {
                 let signal = selection::signal(batch.number, signal, identifier_to(&self.me.key));
-                let checked = Input::signal(&self.me.workspace, signal);
-                let (_, input) = checked.map_err(|_| "the signal is not valid")?;
+                let (_, input) = Input::signal(&self.me.workspace, signal)
+                    .map_err(|_| "the signal is not valid")?;
                 Ok(input)
             }
             Operation::Enrol(_) => Err("an enrolment is not a command".to_owned()),

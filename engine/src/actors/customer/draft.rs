@@ -208,9 +208,11 @@ impl AwakeCustomer {
             None if decision.evicts(decision.returned.is_some()) => Unread::Left(id),
             None => Unread::No,
         };
-        let operation = request.responder.operation.as_deref();
-        let audit =
-            operation.and_then(|o| crate::audit::shard::row(o, &decision, &self.context.history));
+        let audit = request
+            .responder
+            .operation
+            .as_deref()
+            .and_then(|o| crate::audit::shard::row(o, &decision, &self.context.history));
         self.context.pending.wait(id, decision.id_hash, request);
         let proposal = Proposal { audit, decision: Arc::new(decision), bytes };
         if self.session.proposals.send(proposal).is_err() {
@@ -228,8 +230,11 @@ impl AwakeCustomer {
         let Some(known) = self.known.as_ref().filter(|k| !k.linking.adopted.is_empty()) else {
             return;
         };
-        let executions = changes.executions.iter().chain(&known.executions);
-        let executions = executions.map(|e| (&e.journey, &e.instance, e.run, &e.origin));
+        let executions = changes
+            .executions
+            .iter()
+            .chain(&known.executions)
+            .map(|e| (&e.journey, &e.instance, e.run, &e.origin));
         let runs = known.customer.runs.iter();
         let all = executions.chain(runs.map(|r| (&r.journey, &r.instance, r.run, &r.origin)));
         for part in &mut changes.parts {

@@ -190,7 +190,9 @@ impl AwakeCustomer {
     /// Whether the record has a conflict that this step would drop.
     pub(super) fn has_conflicts_with(&self, step: &stored::ForgetConflicts) -> bool {
         let mentions = Mentions::from(step);
-        let mut conflicts = self.known.iter().flat_map(|k| &k.customer.links.conflicts);
-        conflicts.any(|conflict| mentions.concerns(&self.me.workspace, conflict))
+        self.known
+            .iter()
+            .flat_map(|k| &k.customer.links.conflicts)
+            .any(|conflict| mentions.concerns(&self.me.workspace, conflict))
     }
 }

@@ -70,8 +70,7 @@ impl AwakeCustomer {
                 total: total.map_or(0, |cap| cap.at_most),
             }),
         };
-        let granted = self.context.remote.reserve_entry(reservation).await;
-        granted.map_err(|why| {
+        self.context.remote.reserve_entry(reservation).await.map_err(|why| {
             let message = format!(
                 "cannot reserve a place under an entry cap of journey {journey}: {why}; send the signal again"
             );

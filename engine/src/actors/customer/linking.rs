@@ -249,9 +249,11 @@ impl AwakeCustomer {
             broadcast::of_journey(&execution.journey).is_some()
                 && offer.in_flight.iter().any(|a| a.execution == id)
         };
-        let unsettled = both.clone().filter(|e| !is_being_sent(e));
-        let positions = unsettled.map(|e| Position::of(&self.me.workspace, e));
-        let positions: Vec<Position> = positions.collect();
+        let positions: Vec<Position> = both
+            .clone()
+            .filter(|e| !is_being_sent(e))
+            .map(|e| Position::of(&self.me.workspace, e))
+            .collect();
         let target = freeze.target.clone().map(identifier_from);
         let merge = Merge {
             workspace: &self.me.workspace,
@@ -274,8 +276,8 @@ impl AwakeCustomer {
         if contested.any(|e| Catalog::version(catalog, &e.journey, e.version).is_none()) {
             return Ok(None);
         }
-        let held = both.filter(|e| e.status == Status::Held);
-        let held: Vec<_> = held.map(|e| e.id(&self.me.workspace)).collect();
+        let held: Vec<_> =
+            both.filter(|e| e.status == Status::Held).map(|e| e.id(&self.me.workspace)).collect();
         for ending in adopted.superseded.iter().filter(|s| held.contains(&s.ends)) {
             if let Some(survivor) = ending.continues.filter(|id| !held.contains(id)) {
                 batch::mark::pass_on(&mut customer, ending.ends, survivor);
@@ -322,8 +324,7 @@ impl AwakeCustomer {
     ) -> Result<Response, Unreadable> {
         let command_id = match &record.linking.state {
             RecordState::Frozen(freeze) if record.linking.revision == finish.revision => {
-                let completes = Some(&freeze.command_id).filter(|_| finish.adopted);
-                completes.cloned().unwrap_or_default()
+                Some(&freeze.command_id).filter(|_| finish.adopted).cloned().unwrap_or_default()
             }
             _ => return Ok(Answer::No.into()),
         };

@@ -38,8 +38,8 @@ impl AwakeCustomer {
         let journey = context.workspace.journeys.get(&execution.journey);
         // The version existed when the command was accepted. If it is missing here, this shard's
         // catalog is only behind, so ask for a retry.
-        let version = journey.and_then(|journey| journey.versions.get(&to));
-        let version = version.ok_or(try_again("catalog"))?;
+        let version =
+            journey.and_then(|journey| journey.versions.get(&to)).ok_or(try_again("catalog"))?;
         let compiled = match &version.compiled {
             Ok(compiled) if !version.deleted => compiled.clone(),
             Ok(_) => return Err(Reply::Refused(format!("version {to} has been deleted"))),
@@ -107,8 +107,7 @@ impl AwakeCustomer {
                 ..Default::default()
             };
             loop {
-                let page = records.timeline(request.clone()).await;
-                let page = page.ok_or(try_again("history"))?;
+                let page = records.timeline(request.clone()).await.ok_or(try_again("history"))?;
                 for entry in page.entries {
                     read_backfill::from_entry(entry, backfill)
                         .map_err(|e| Reply::Refused(e.to_string()))?;

@@ -65,8 +65,7 @@ impl AwakeCustomer {
             let prepared = self.migration_target(context, asked, compiled, execution);
             target = Some(Box::new(Box::pin(prepared).await?));
         }
-        let allowance = context.workspace.allowance.as_ref();
-        let allowance = allowance.filter(|_| !context.moment.history);
+        let allowance = context.workspace.allowance.as_ref().filter(|_| !context.moment.history);
         let reservation = allowance
             .filter(|allowance| allowance.quotas.moves_per_day > 0 && !context.touched)
             .filter(|_| pending.as_ref().is_some_and(|e| quota::can_wait(context.input, e)))

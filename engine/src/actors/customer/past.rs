@@ -57,8 +57,9 @@ impl AwakeCustomer {
             return Ok(Answer::Past(stored::PastPage::default()));
         }
         let record = self.traced_record()?;
-        let page = self.read(move |shard, hash| page::read(shard, hash, &record, &request));
-        page.await.map(Answer::Past)
+        self.read(move |shard, hash| page::read(shard, hash, &record, &request))
+            .await
+            .map(Answer::Past)
     }
 
     /// Updates the activity summaries of both records in a merge, and the audiences of the offered record.

@@ -50,8 +50,9 @@ impl AwakeCustomer {
             Unread::Until(before) => self.await_decision(Some(before)).await,
             Unread::Left(_) | Unread::Evicted => {}
         }
-        let reload = Box::pin(self.session.reloads.read(&self.context, self.me.hash));
-        let (bucket, returning) = reload.await.map_err(Reply::Internal)?;
+        let (bucket, returning) = Box::pin(self.session.reloads.read(&self.context, self.me.hash))
+            .await
+            .map_err(Reply::Internal)?;
         self.start_from(&bucket);
         if let Some(packed) = &returning {
             let hash = self.me.hash;
@@ -121,8 +122,11 @@ impl AwakeCustomer {
         let context = self.context.clone();
         let hash = self.me.hash;
         let executor = &self.context.env.executor;
-        let result = executor.blocking(move || read(&context, hash)).await;
-        result.map_err(Reply::Internal)?.map_err(Reply::internal)
+        executor
+            .blocking(move || read(&context, hash))
+            .await
+            .map_err(Reply::Internal)?
+            .map_err(Reply::internal)
     }
 
     /// The committed records of the customer's hash. Unlike the pending record, they have traces.

@@ -89,8 +89,11 @@ pub fn apply(
     erasures: &[Erasure],
 ) -> Result<(), String> {
     let mut restore = Restore { shards, steps: FIRST_STEP };
-    let whole = erasures.iter().filter(|e| e.pseudonym.is_empty());
-    let deleted = whole.map(|e| (e.workspace.as_str(), e.at)).collect();
+    let deleted = erasures
+        .iter()
+        .filter(|e| e.pseudonym.is_empty())
+        .map(|e| (e.workspace.as_str(), e.at))
+        .collect();
     let mut latest = restore.latest(&logs.own, &deleted)?;
     for log in &logs.related {
         for (id, mut consent) in restore.latest(log, &deleted)? {
@@ -125,9 +128,11 @@ fn change_of(
     latest: &Latest,
 ) -> Option<CustomerChange> {
     let owned = record.customer.owned();
-    let ids = owned.map(|key| RecordId::of(&record.workspace, key)).chain([id]);
-    let each = ids.map(|id| latest.get(&id).map_or(before, |logged| before.latest(*logged)));
-    let each: Vec<Consent> = each.collect();
+    let each: Vec<Consent> = owned
+        .map(|key| RecordId::of(&record.workspace, key))
+        .chain([id])
+        .map(|id| latest.get(&id).map_or(before, |logged| before.latest(*logged)))
+        .collect();
     let opt_out = each.iter().filter_map(|c| c.unsubscribed_at).max();
     let consent = each.iter().map(|c| c.resubscribed_at).min()?;
     let is_backdated =
@@ -174,8 +179,12 @@ impl Restore<'_> {
             let hash = entry.hash;
             let check = entry.check;
             let id = RecordId { hash, check };
-            let erased_at = self.record_or_new(id)?.0.erased_at.map(|at| at.0);
-            let erased_at = erased_at.max(deleted.get(entry.workspace.as_str()).copied());
+            let erased_at = self
+                .record_or_new(id)?
+                .0
+                .erased_at
+                .map(|at| at.0)
+                .max(deleted.get(entry.workspace.as_str()).copied());
             if erased_at.is_none_or(|at| at < entry.as_of) {
                 let consent = Consent {
                     unsubscribed_at: entry.unsubscribed_at,

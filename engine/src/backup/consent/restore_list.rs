@@ -40,8 +40,7 @@ struct Stamp {
 }
 
 fn any_after(stamps: Option<&Vec<Stamp>>, listed: Stamp) -> bool {
-    let mut stamps = stamps.into_iter().flatten();
-    stamps.any(|stamp| stamp.index > listed.index && stamp.at >= listed.at)
+    stamps.into_iter().flatten().any(|stamp| stamp.index > listed.index && stamp.at >= listed.at)
 }
 
 /// The removals from the suppression list in one cluster's consent log.
@@ -114,8 +113,11 @@ fn additions<'a>(
     position: u64,
     erasures: &'a [Erasure],
 ) -> BTreeMap<Key<'a>, i64> {
-    let whole = erasures.iter().filter(|e| e.pseudonym.is_empty());
-    let deleted: HashMap<&str, i64> = whole.map(|e| (e.workspace.as_str(), e.at)).collect();
+    let deleted: HashMap<&str, i64> = erasures
+        .iter()
+        .filter(|e| e.pseudonym.is_empty())
+        .map(|e| (e.workspace.as_str(), e.at))
+        .collect();
     let mut added = BTreeMap::new();
     let mut add = |key: Key<'a>, at: i64, changed_at: i64| {
         if deleted.get(key.0).is_none_or(|until| *until < changed_at) {

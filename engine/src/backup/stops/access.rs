@@ -10,8 +10,10 @@ use sojourn_proto::v1::{Grant, LoginPolicy, LoginProvider, Profile, RestoreInfo}
 
 /// The service accounts' tokens. Sessions are left out, because every restore ends them.
 fn tokens(state: &AccessState) -> impl Iterator<Item = &Credential> {
-    let all = state.credentials().map(|credential| &**credential);
-    all.filter(|credential| TokenKind::of(&credential.id) == Some(TokenKind::Service))
+    state
+        .credentials()
+        .map(|credential| &**credential)
+        .filter(|credential| TokenKind::of(&credential.id) == Some(TokenKind::Service))
 }
 
 /// The access state without people's names, secrets or times of use.

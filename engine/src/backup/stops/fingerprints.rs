@@ -80,8 +80,10 @@ pub(super) fn of(state: &CatalogState) -> ByKind {
     add(&mut all, "view", views.all().map(|one| view(one)));
     add(&mut all, "alert settings", alerts.all().filter_map(alert_settings));
 
-    let email = email_settings.iter().map(Message::encode_to_vec);
-    let email = email.map(|bytes| fingerprint(EVERYWHERE, "", &[&bytes]));
+    let email = email_settings
+        .iter()
+        .map(Message::encode_to_vec)
+        .map(|bytes| fingerprint(EVERYWHERE, "", &[&bytes]));
     add(&mut all, "email settings", email);
 
     let titles = state.workspace_names().into_iter().flat_map(|workspace| {
@@ -128,8 +130,7 @@ pub(super) fn compare(backup: &ByKind, later: &ByKind) -> Vec<ChangedDefinition>
 }
 
 fn by_name(kind: &Fingerprints) -> BTreeMap<(&str, &str), u64> {
-    let all = kind.all.iter();
-    all.map(|one| ((one.workspace.as_str(), one.name.as_str()), one.hash)).collect()
+    kind.all.iter().map(|one| ((one.workspace.as_str(), one.name.as_str()), one.hash)).collect()
 }
 
 fn add(all: &mut ByKind, kind: &str, each: impl IntoIterator<Item = Fingerprint>) {
@@ -164,9 +165,12 @@ fn secret_times<'a>(
     workspace: &str,
     files: impl IntoIterator<Item = &'a String>,
 ) -> Vec<u8> {
-    let named = files.into_iter().filter_map(|file| stored_name(file));
-    let times = named.map(|name| secrets.get(workspace, name).map_or(0, |secret| secret.at));
-    times.flat_map(i64::to_le_bytes).collect()
+    files
+        .into_iter()
+        .filter_map(|file| stored_name(file))
+        .map(|name| secrets.get(workspace, name).map_or(0, |secret| secret.at))
+        .flat_map(i64::to_le_bytes)
+        .collect()
 }
 
 fn endpoint(saved: &stored::PutEndpoint, secrets: &StoredSecrets) -> Fingerprint {
@@ -175,8 +179,7 @@ fn endpoint(saved: &stored::PutEndpoint, secrets: &StoredSecrets) -> Fingerprint
         disabled: None,
         ..v1::Endpoint::decode(&*saved.endpoint).unwrap_or_default()
     };
-    let files = settings.credentials.iter().map(|one| &one.file);
-    let files = files.chain([&settings.secret_file]);
+    let files = settings.credentials.iter().map(|one| &one.file).chain([&settings.secret_file]);
     let times = secret_times(secrets, &saved.workspace, files);
     fingerprint(&saved.workspace, &saved.name, &[&settings.encode_to_vec(), &times])
 }
@@ -258,17 +261,23 @@ fn schedule_without_progress(text: &str) -> String {
 
 /// Adds the definitions of access control. People and tokens are counted in `super::access`.
 fn add_logins(all: &mut ByKind, access: &AccessState) {
-    let policy = access.logins.policy.iter().map(Message::encode_to_vec);
-    let policy = policy.map(|bytes| fingerprint(EVERYWHERE, "", &[&bytes]));
+    let policy = access
+        .logins
+        .policy
+        .iter()
+        .map(Message::encode_to_vec)
+        .map(|bytes| fingerprint(EVERYWHERE, "", &[&bytes]));
     add(all, "login policy", policy);
 
-    let providers = access.logins.providers.iter();
-    let providers =
-        providers.map(|one| fingerprint(EVERYWHERE, &one.name, &[&one.encode_to_vec()]));
+    let providers = access
+        .logins
+        .providers
+        .iter()
+        .map(|one| fingerprint(EVERYWHERE, &one.name, &[&one.encode_to_vec()]));
     add(all, "login provider", providers);
 
-    let profiles = access.custom_profiles();
-    let profiles =
-        profiles.map(|one| fingerprint(&one.workspace, &one.name, &[&one.encode_to_vec()]));
+    let profiles = access
+        .custom_profiles()
+        .map(|one| fingerprint(&one.workspace, &one.name, &[&one.encode_to_vec()]));
     add(all, "profile", profiles);
 }

@@ -15,8 +15,7 @@ fn restore(mut backup: Catalog, later: Catalog) -> (Catalog, RestoreInfo) {
 }
 
 fn changes(info: &RestoreInfo) -> Vec<(&str, &str, ChangeSinceBackup, bool)> {
-    let each = info.changed.iter();
-    each.map(|one| (&*one.kind, &*one.name, one.change(), one.waiting)).collect()
+    info.changed.iter().map(|one| (&*one.kind, &*one.name, one.change(), one.waiting)).collect()
 }
 
 /// A catalog with one workspace, which `edit` gives a list. `any` stands for no restriction.

@@ -23,8 +23,8 @@ pub(super) fn snapshot(state: &CatalogState, stops: &mut Stops) {
     stops.restrictions = restrictions.collect();
 
     let settings = state.privacy_settings.all();
-    let downloads = settings.filter(|setting| setting.journey == DOWNLOADS);
-    let downloads = downloads
+    let downloads = settings
+        .filter(|setting| setting.journey == DOWNLOADS)
         .map(|setting| CatalogDraft { actor: String::new(), ..CatalogDraft::clone(setting) });
     stops.restricted_downloads = downloads.collect();
 }

@@ -20,8 +20,8 @@ const BRAZIL: &str = "55";
 /// All countries, sorted by calling code. Among countries that share a code, the main one comes first.
 static COUNTRIES: LazyLock<Vec<Country>> = LazyLock::new(|| {
     // Keep only countries. The database's other entries are services, such as satellite phones.
-    let countries = DATABASE.iter().filter(|rules| rules.id().len() == 2);
-    let mut all: Vec<Country> = countries.map(Country::new).collect();
+    let mut all: Vec<Country> =
+        DATABASE.iter().filter(|rules| rules.id().len() == 2).map(Country::new).collect();
     all.sort_by_key(|c| (c.code.clone(), !c.rules.is_main_country_for_code()));
     all
 });
@@ -45,8 +45,7 @@ struct Patterns {
 impl Country {
     /// Finds a country by its ISO 3166 code, in any letter case.
     pub fn named(id: &str) -> Option<&'static Country> {
-        let mut all = COUNTRIES.iter();
-        all.find(|country| country.rules.id().eq_ignore_ascii_case(id))
+        COUNTRIES.iter().find(|country| country.rules.id().eq_ignore_ascii_case(id))
     }
 
     fn new(rules: &'static Metadata) -> Country {
@@ -55,8 +54,9 @@ impl Country {
 
     /// The main country of an international number's calling code, and the digits after that code.
     fn split(international: &str) -> Option<(&'static Country, &str)> {
-        let mut all = COUNTRIES.iter();
-        all.find_map(|country| Some((country, international.strip_prefix(&country.code)?)))
+        COUNTRIES
+            .iter()
+            .find_map(|country| Some((country, international.strip_prefix(&country.code)?)))
     }
 
     fn trunk(&self) -> &str {
@@ -89,15 +89,23 @@ impl Country {
         let dialled = trunk.as_ref().and_then(|trunk| {
             let prefix = trunk.captures(digits)?;
             // A rewriting rule applies only if the pattern's last group matched.
-            let rule = self.rules.national_prefix_transform_rule();
-            let rule = rule.filter(|_| prefix.get(prefix.len() - 1).is_some());
+            let rule = self
+                .rules
+                .national_prefix_transform_rule()
+                .filter(|_| prefix.get(prefix.len() - 1).is_some());
             Some(trunk.replace(digits, rule.unwrap_or_default()))
         });
-        let domestic = dialled.as_deref().into_iter().chain([digits]);
-        let domestic = domestic.map(|number| format!("{}{number}", self.code));
+        let domestic = dialled
+            .as_deref()
+            .into_iter()
+            .chain([digits])
+            .map(|number| format!("{}{number}", self.code));
         let abroad = exit.as_ref().map(|exit| exit.replace(digits, "").into_owned());
-        let all = domestic.chain(abroad).chain([digits.to_owned()]);
-        all.filter(|number| is_valid(number)).collect()
+        domestic
+            .chain(abroad)
+            .chain([digits.to_owned()])
+            .filter(|number| is_valid(number))
+            .collect()
     }
 
     /// The possible national parts (after the calling code) of a number written as `digits`: with and without the trunk prefix
@@ -111,15 +119,14 @@ impl Country {
         }
         if let Some((_, mobile)) = MOBILE_DIGITS.iter().find(|(code, _)| *code == self.code) {
             let number = digits.trim_start_matches('0');
-            let plain = number.strip_prefix(mobile).filter(|_| number.len() == 11);
-            let plain = plain.unwrap_or(number);
+            let plain =
+                number.strip_prefix(mobile).filter(|_| number.len() == 11).unwrap_or(number);
             all.extend([plain.to_owned(), format!("{mobile}{plain}")]);
         }
         if self.code == BRAZIL
             && let Some((area, number)) = digits.trim_start_matches('0').split_at_checked(2)
         {
-            let old = number.strip_prefix('9').filter(|_| number.len() == 9);
-            let old = old.unwrap_or(number);
+            let old = number.strip_prefix('9').filter(|_| number.len() == 9).unwrap_or(number);
             if old.len() == 8 && old.starts_with(['6', '7', '8', '9']) {
                 all.extend([format!("{area}{old}"), format!("{area}9{old}")]);
             }

@@ -26,8 +26,7 @@ fn news(state: &CatalogState) -> CatalogBroadcast {
 
 /// Takes a step at an hour, and returns whether it changed anything.
 fn take(state: &mut CatalogState, step: BroadcastStep, hour: i64) -> bool {
-    let change = step.apply(&news(state), &state.batches, Time(hour * HOUR));
-    let change = change.unwrap();
+    let change = step.apply(&news(state), &state.batches, Time(hour * HOUR)).unwrap();
     change.map(|change| state.change_broadcast(change)).is_some()
 }
 

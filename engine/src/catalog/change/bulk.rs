@@ -80,8 +80,11 @@ impl Catalog {
             let is_batched = self.level.has(Feature::ReservationBatches);
             let limit = if is_batched { BATCH_RESERVATIONS } else { singles };
             let batch = backlog.take(limit, |_| Some(1));
-            let open = batch.iter().filter(|w| known(&w.request).is_none());
-            let reservations: Vec<_> = open.map(|w| w.request.clone()).collect();
+            let reservations: Vec<_> = batch
+                .iter()
+                .filter(|w| known(&w.request).is_none())
+                .map(|w| w.request.clone())
+                .collect();
             let changes = if is_batched && reservations.len() > 1 {
                 vec![Change::ReserveEntries(EntryReservations { reservations })]
             } else {

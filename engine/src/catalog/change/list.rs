@@ -60,8 +60,8 @@ impl Catalog {
         prepare: impl FnOnce(&CatalogState) -> Result<Option<SuppressionChange>, String>,
     ) -> Result<(), ChangeError> {
         let serve = |backlog| self.clone().propose_list_changes(backlog);
-        let seat = self.list.submit(request, until, serve).await;
-        let mut seat = seat.map_err(|_| ChangeError::Busy)??;
+        let mut seat =
+            self.list.submit(request, until, serve).await.map_err(|_| ChangeError::Busy)??;
         {
             let mut draft = seat.draft.lock();
             let draft = draft.as_mut().ok_or(ChangeError::Busy)?;

@@ -73,8 +73,9 @@ impl Rehearsal {
     async fn update_view(&self) -> Result<(), ChangeError> {
         let (state, old) = (self.state(), self.view());
         if state.position != old.position {
-            let built = tokio::task::spawn_blocking(move || View::build(&state, &old)).await;
-            let view = built.map_err(|error| ChangeError::Refused(error.to_string()))?;
+            let view = tokio::task::spawn_blocking(move || View::build(&state, &old))
+                .await
+                .map_err(|error| ChangeError::Refused(error.to_string()))?;
             self.0.lock().view = Arc::new(view);
         }
         Ok(())

@@ -83,8 +83,7 @@ impl CatalogState {
         // Leave out opt-outs that are listed under an address. A copy under the identifier would keep blocking the person after
         // the address was removed from the list.
         lasting.retain(is_lasting);
-        let recorded = consent::unsubscribed_at(customer).map(|at| at.0);
-        recorded.max(latest_in_force(&lasting, customer))
+        consent::unsubscribed_at(customer).map(|at| at.0).max(latest_in_force(&lasting, customer))
     }
 
     /// The opt-outs that a person inherits from erased records. Each identifier is checked separately, because they may have
@@ -97,15 +96,17 @@ impl CatalogState {
         }
         // Skip the addresses that the person still has, because the ordinary lookup checks them.
         let is_current = |hashed: &str| {
-            let mut forms =
-                who.addresses.iter().flat_map(|address| self.matching_forms(workspace, address));
-            forms.any(|form| hashed_address(workspace, &form) == hashed)
+            who.addresses
+                .iter()
+                .flat_map(|address| self.matching_forms(workspace, address))
+                .any(|form| hashed_address(workspace, &form) == hashed)
         };
         for identifier in &who.identifiers {
             let record = RecordId::of(workspace, identifier);
-            let lasting =
-                list.listed_as(workspace, &choice_key(workspace, record)).filter(is_lasting);
-            let (left, joined): (Vec<_>, Vec<_>) = lasting.partition(|entry| entry.reason == LEFT);
+            let (left, joined): (Vec<_>, Vec<_>) = list
+                .listed_as(workspace, &choice_key(workspace, record))
+                .filter(is_lasting)
+                .partition(|entry| entry.reason == LEFT);
             let holds = |entry: &Suppression| joined.iter().all(|consent| consent.at <= entry.at);
             found.opt_outs.extend(left.into_iter().filter(holds));
             for hashed in self.erasures.emails_of(&record.to_string()) {

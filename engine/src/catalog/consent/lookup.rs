@@ -53,8 +53,9 @@ fn is_full_opt_out(entry: &Suppression, customer: &Customer) -> bool {
 
 /// When the customer opted out, on this record or on an erased one, if that still holds.
 fn opted_out_at(customer: &Customer, listing: &ConsentListing) -> Option<i64> {
-    let recorded = consent::unsubscribed_at(customer).map(|at| at.0);
-    recorded.or_else(|| inherited::latest_in_force(&listing.inherited, customer))
+    consent::unsubscribed_at(customer)
+        .map(|at| at.0)
+        .or_else(|| inherited::latest_in_force(&listing.inherited, customer))
 }
 
 impl<'a> Inquiry<'a> {

@@ -50,8 +50,9 @@ fn keys(erasure: &Erasure) -> impl Iterator<Item = Vec<u8>> {
     let addresses = erasure.addresses.iter().map(|hashed| Term::Address(hashed));
     let terms = terms.into_iter().chain(records).chain(addresses);
     let candidates = erasure.candidates.iter().flat_map(|one| &one.records);
-    let terms = terms.chain(candidates.map(|id| Term::Candidate(id)));
-    terms.map(|term| term.key(erasure.id.as_bytes()))
+    terms
+        .chain(candidates.map(|id| Term::Candidate(id)))
+        .map(|term| term.key(erasure.id.as_bytes()))
 }
 
 #[derive(Clone, Debug, Default)]

@@ -12,8 +12,7 @@ pub(super) struct OpenErasures(Vec<Arc<Vec<Arc<Erasure>>>>);
 
 impl OpenErasures {
     pub fn iter(&self) -> impl Iterator<Item = &Erasure> {
-        let all = self.0.iter().flat_map(|run| run.iter());
-        all.map(|erasure| &**erasure)
+        self.0.iter().flat_map(|run| run.iter()).map(|erasure| &**erasure)
     }
 
     /// The index of the chunk in which `id` belongs, and the result of searching it; `None` if there are no chunks.

@@ -26,13 +26,11 @@ pub fn covered_until(erasure: &Erasure) -> i64 {
 /// Whether an event matches an erasure under the rule of release 0.3.0. Replicas of both releases must agree, so this cannot
 /// change.
 fn matches_at_level_9(event: &KeptEvent, workspace: &str, hashes: &BTreeSet<&String>) -> bool {
-    let mut texts = event.signal.iter().flat_map(|s| [&s.data, &s.attributes]);
-    texts.any(|json| {
+    event.signal.iter().flat_map(|s| [&s.data, &s.attributes]).any(|json| {
         let text = String::from_utf8_lossy(json);
-        let words = text.split(|c: char| !c.is_alphanumeric() && !"@._+-".contains(c));
-        let words = words.map(|word| word.trim_end_matches('.'));
-        let mut addresses = words.filter(|word| word.contains('@') || word.starts_with('+'));
-        addresses
+        text.split(|c: char| !c.is_alphanumeric() && !"@._+-".contains(c))
+            .map(|word| word.trim_end_matches('.'))
+            .filter(|word| word.contains('@') || word.starts_with('+'))
             .any(|address| hashes.contains(&hashed_address(workspace, &address.to_lowercase())))
     })
 }

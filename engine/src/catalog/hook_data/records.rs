@@ -31,16 +31,19 @@ fn customer_prefix(id: RecordId) -> Vec<u8> {
 }
 
 fn customer_keys(workspace: &str, record: &HookRecord) -> Vec<Vec<u8>> {
-    let customers = record.links.iter().filter_map(|link| link.customer.as_ref());
-    let ids = customers.map(|customer| RecordId::of_stored(workspace, Some(customer)));
-    ids.map(|id| [&customer_prefix(id)[..], &record.key[..]].concat()).collect()
+    record
+        .links
+        .iter()
+        .filter_map(|link| link.customer.as_ref())
+        .map(|customer| RecordId::of_stored(workspace, Some(customer)))
+        .map(|id| [&customer_prefix(id)[..], &record.key[..]].concat())
+        .collect()
 }
 
 /// The sort key for links. At equal times a removal sorts last, and so wins. Remaining ties are broken by customer rather than
 /// by arrival.
 fn rank(link: &RecordLink) -> (i64, bool, Option<(&str, &str)>) {
-    let customer = link.customer.as_ref();
-    let customer = customer.map(|key| (key.name.as_str(), key.value.as_str()));
+    let customer = link.customer.as_ref().map(|key| (key.name.as_str(), key.value.as_str()));
     (link.time, link.removed, customer)
 }
 

@@ -51,13 +51,15 @@ fn content_of(workspace: &str, event: &KeptEvent) -> Content {
 impl HookData {
     /// The events of a workspace, hook by hook.
     pub fn events<'a>(&'a self, workspace: &'a str) -> impl Iterator<Item = Kept<'a>> {
-        let hooks = self.all().filter(move |(own, ..)| *own == workspace);
-        hooks.flat_map(move |(_, hook, data)| {
+        self.all().filter(move |(own, ..)| *own == workspace).flat_map(move |(_, hook, data)| {
             let waiting = data.waiting.after(0).map(|event| (true, event));
             let dropped = data.dropped.after(0).map(|event| (false, event));
             waiting.chain(dropped).map(move |(is_waiting, event)| {
-                let keys = data.route(&event).into_iter().filter_map(|link| link.customer);
-                let keys = keys.map(|key| serde_json::json!({ key.name: key.value }).to_string());
+                let keys = data
+                    .route(&event)
+                    .into_iter()
+                    .filter_map(|link| link.customer)
+                    .map(|key| serde_json::json!({ key.name: key.value }).to_string());
                 Kept {
                     hook,
                     is_waiting,
@@ -87,9 +89,9 @@ impl HookData {
         for (workspace, people) in workspaces {
             let mut numbers: BTreeMap<&str, Vec<u64>> = BTreeMap::new();
             for kept in self.events(workspace) {
-                let due =
-                    people.iter().filter(|(erasure, _)| kept.event.at <= covered_until(erasure));
-                let found: Vec<_> = due
+                let found: Vec<_> = people
+                    .iter()
+                    .filter(|(erasure, _)| kept.event.at <= covered_until(erasure))
                     .filter_map(|(erasure, person)| Some((&erasure.id, kept.concerns(person)?)))
                     .collect();
                 if found.iter().any(|(_, how)| how.is_certain()) {

@@ -76,9 +76,12 @@ impl Store {
     }
 
     fn recipients(&self, record: u8, time: i64) -> String {
-        let links = self.shop().route(&event(record, time, "{}")).into_iter();
-        let names = links.map(|link| link.customer.map_or("erased".to_owned(), |c| c.value));
-        names.collect::<Vec<_>>().join(" ")
+        self.shop()
+            .route(&event(record, time, "{}"))
+            .into_iter()
+            .map(|link| link.customer.map_or("erased".to_owned(), |c| c.value))
+            .collect::<Vec<_>>()
+            .join(" ")
     }
 }
 

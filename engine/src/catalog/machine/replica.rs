@@ -91,8 +91,9 @@ impl Machine for CatalogMachine {
 
     fn rebuild(&self) -> Result<Option<Rebuilt>, String> {
         let mut reader = CheckpointReader::default();
-        let copy = self.history.read_catalog(|piece| reader.push(piece));
-        let Some(manifest) = copy.map_err(|e| e.to_string())? else {
+        let Some(manifest) =
+            self.history.read_catalog(|piece| reader.push(piece)).map_err(|e| e.to_string())?
+        else {
             return Ok(None);
         };
         self.set(reader.finish()?);

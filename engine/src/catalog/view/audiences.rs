@@ -58,11 +58,16 @@ fn parse(text: &CatalogDraft, rules: Rules, old: &View) -> Option<Arc<Audience>>
 fn heard(workspace: &WorkspaceView) -> BTreeSet<&str> {
     let is_in_use =
         |journey: &&Arc<JourneyView>| !journey.deleted || journey.is_unfinished_broadcast();
-    let journeys = workspace.journeys.values().filter(is_in_use);
-    let versions = journeys.flat_map(|journey| journey.versions.values());
-    let compiled = versions.filter_map(|v| v.compiled.as_ref().ok().filter(|_| !v.deleted));
-    let notices = compiled.flat_map(|compiled| &compiled.listens);
-    notices.filter_map(|kind| Some(notice_of(kind)?.0)).collect()
+    let compiled = workspace
+        .journeys
+        .values()
+        .filter(is_in_use)
+        .flat_map(|journey| journey.versions.values())
+        .filter_map(|v| v.compiled.as_ref().ok().filter(|_| !v.deleted));
+    compiled
+        .flat_map(|compiled| &compiled.listens)
+        .filter_map(|kind| Some(notice_of(kind)?.0))
+        .collect()
 }
 
 fn date_entries(name: &str, workspace: &WorkspaceView, state: &CatalogState) -> DateEntries {

@@ -57,8 +57,10 @@ impl JourneyView {
 
     /// The versions that customers can enter: the live one and, during a rollout, the previous one.
     pub fn open_versions(&self) -> impl Iterator<Item = &Arc<VersionView>> {
-        let previous = self.rollout.map(|rollout| rollout.previous_version);
-        let previous = previous.and_then(|version| self.versions.get(&version));
+        let previous = self
+            .rollout
+            .map(|rollout| rollout.previous_version)
+            .and_then(|version| self.versions.get(&version));
         self.live().into_iter().chain(previous)
     }
 
@@ -97,8 +99,10 @@ pub(super) fn compile(
             Arc::new(checked.compiled.in_workspace(workspace).with_console(console_url))
         })
         .map_err(|problems| {
-            let first = problems.first().map(ToString::to_string);
-            first.unwrap_or_else(|| "it cannot be compiled".into())
+            problems
+                .first()
+                .map(ToString::to_string)
+                .unwrap_or_else(|| "it cannot be compiled".into())
         })
 }
 

@@ -82,8 +82,7 @@ impl WorkspaceView {
     pub fn unreadable_for(&self, kind: &str, matched: bool) -> Option<&Arc<JourneyView>> {
         let mentions =
             |journey: &JourneyView| journey.open_versions().any(|v| v.text.contains(kind));
-        let mut journeys = self.unreadable.iter();
-        journeys.find(|journey| !matched || mentions(journey))
+        self.unreadable.iter().find(|journey| !matched || mentions(journey))
     }
 
     /// Whether signals of this type are kept for reports: an active path definition or a split's metric names them.

@@ -129,8 +129,9 @@ impl Content {
         let is_bystander = LazyCell::new(|| fields::is_for_bystander(name));
         let words = text.split(|c: char| !c.is_alphanumeric() && !"-_@".contains(c));
         // An identifier can contain punctuation, as `auth0|5f7c` does.
-        let phrases = text.split(|c: char| c.is_whitespace() || "\"<>,;=&?".contains(c));
-        let phrases = phrases.map(|one| one.trim_matches(|c: char| !c.is_alphanumeric()));
+        let phrases = text
+            .split(|c: char| c.is_whitespace() || "\"<>,;=&?".contains(c))
+            .map(|one| one.trim_matches(|c: char| !c.is_alphanumeric()));
         for value in words.chain(phrases).chain([whole]).filter(|one| one.len() >= NOTABLE_BYTES) {
             self.loose.insert(Term::Loose.of(&self.workspace, &[value]));
             if is_unique(value) && !*is_bystander {
@@ -190,8 +191,7 @@ fn percent_decoded(text: &str) -> Cow<'_, str> {
         return text.into();
     }
     let form = format!("={}", text.replace('+', "%2B").replace('&', "%26"));
-    let values = form_urlencoded::parse(form.as_bytes()).map(|(_, value)| value);
-    values.collect::<String>().into()
+    form_urlencoded::parse(form.as_bytes()).map(|(_, value)| value).collect::<String>().into()
 }
 
 fn has_enough_digits(text: &str) -> bool {

@@ -22,8 +22,7 @@ fn overlap(one: &[Identifier], other: &[Identifier]) -> bool {
 /// Whether this customer and an erased person have different values for the same identifier, such
 /// as two member IDs, and so are different people.
 pub fn differs_from(identity: &CarrierIdentity, erased: &Person) -> bool {
-    let mut own = identity.stronger.iter();
-    own.any(|one| erased.has_other_value(&one.name, &one.value))
+    identity.stronger.iter().any(|one| erased.has_other_value(&one.name, &one.value))
 }
 
 impl Member<'_> {
@@ -46,11 +45,15 @@ impl Member<'_> {
         let differs = |one: &&Identifier| {
             // Two different values are no conflict if a manual merge has given both to one customer.
             let is_merged = |two: &Identifier| {
-                let mut each = all.iter().map(|member| &member.identity.stronger);
-                each.any(|both| both.contains(one) && both.contains(two))
+                all.iter()
+                    .map(|member| &member.identity.stronger)
+                    .any(|both| both.contains(one) && both.contains(two))
             };
-            let mut rivals = theirs.stronger.iter().filter(|two| two.name == one.name);
-            rivals.any(|two| two != *one && !is_merged(two))
+            theirs
+                .stronger
+                .iter()
+                .filter(|two| two.name == one.name)
+                .any(|two| two != *one && !is_merged(two))
         };
         let name = &ours.stronger.iter().find(differs)?.name;
         Some(format!("the records differ in {name}"))

@@ -139,8 +139,10 @@ pub(super) fn range<K: AsRef<[u8]>>(
     };
     let low = range.start_bound().map(AsRef::as_ref);
     let high = range.end_bound().map(AsRef::as_ref);
-    let found = table.range::<[u8], (Bound<&[u8]>, Bound<&[u8]>)>((low, high));
-    let found: Vec<KvPair> = found.map(|(k, v)| (k.clone(), v.clone())).collect();
+    let found: Vec<KvPair> = table
+        .range::<[u8], (Bound<&[u8]>, Bound<&[u8]>)>((low, high))
+        .map(|(k, v)| (k.clone(), v.clone()))
+        .collect();
     found.into_iter()
 }
 
@@ -149,9 +151,11 @@ pub(super) fn prefix(tables: &Tables, space: &str, prefix: &[u8]) -> std::vec::I
         return Vec::new().into_iter();
     };
     let from = (Bound::Included(prefix), Bound::Unbounded);
-    let found = table.range::<[u8], (Bound<&[u8]>, Bound<&[u8]>)>(from);
-    let found = found.take_while(|(key, _)| key.starts_with(prefix));
-    let found: Vec<KvPair> = found.map(|(k, v)| (k.clone(), v.clone())).collect();
+    let found: Vec<KvPair> = table
+        .range::<[u8], (Bound<&[u8]>, Bound<&[u8]>)>(from)
+        .take_while(|(key, _)| key.starts_with(prefix))
+        .map(|(k, v)| (k.clone(), v.clone()))
+        .collect();
     found.into_iter()
 }
 

@@ -43,8 +43,10 @@ fn assert_all_found(store: &Store, indexes: Range<u64>) {
 
 /// Looks up enough new IDs to count as busy, and returns how many of them the filter rules out.
 fn new_ids_ruled_out(store: &Store) -> usize {
-    let new = (0..BUSY_LOOKUPS as u64).map(|n| hash(u64::MAX - n));
-    new.filter(|hash| store.receipt_filters.rules_out(SHARD, *hash)).count()
+    (0..BUSY_LOOKUPS as u64)
+        .map(|n| hash(u64::MAX - n))
+        .filter(|hash| store.receipt_filters.rules_out(SHARD, *hash))
+        .count()
 }
 
 #[test]

@@ -95,8 +95,11 @@ impl Ranges<'_> {
         let overlaps = |other: &&Table| other.metadata.key_range.overlaps_with_key_range(keys);
         let overlapping = Vec::from_iter(tables.iter().filter(overlaps));
         let newest = |key: &Slice| {
-            let mut holders = overlapping.iter().filter(|t| t.metadata.key_range.contains_key(key));
-            holders.find_map(|t| t.range(key.clone()..=key.clone()).next()).transpose()
+            overlapping
+                .iter()
+                .filter(|t| t.metadata.key_range.contains_key(key))
+                .find_map(|t| t.range(key.clone()..=key.clone()).next())
+                .transpose()
         };
         let read = self.scrub.store.faults.reading(DOING, || {
             let mut found = Vec::<InternalValue>::new();

@@ -18,8 +18,11 @@ fn key(n: u64) -> Vec<u8> {
 /// Counts the secrets in all tables, including those that newer versions hide.
 fn secrets(space: &Keyspace) -> usize {
     let version = space.tree.current_version();
-    let rows = version.iter_tables().flat_map(|table| table.iter());
-    rows.filter(|row| row.as_ref().expect("a row").value.starts_with(SECRET)).count()
+    version
+        .iter_tables()
+        .flat_map(|table| table.iter())
+        .filter(|row| row.as_ref().expect("a row").value.starts_with(SECRET))
+        .count()
 }
 
 /// The table files that contain a secret, including those that fjall no longer uses.
@@ -150,9 +153,12 @@ fn only_the_table_with_an_old_row_is_rewritten() -> TestResult {
         let versions = || -> usize {
             let version = space.tree.current_version();
             let key = Slice::from(key(row));
-            let rows =
-                version.iter_tables().flat_map(|table| table.range(key.clone()..=key.clone()));
-            rows.flatten().filter(|row| row.value.starts_with(SECRET)).count()
+            version
+                .iter_tables()
+                .flat_map(|table| table.range(key.clone()..=key.clone()))
+                .flatten()
+                .filter(|row| row.value.starts_with(SECRET))
+                .count()
         };
         assert!(versions() > 0);
         let scrub = start(&store)?;

@@ -52,8 +52,7 @@ fn wanted(context: &ShardContext) -> (Wanted, u64) {
     let mut wanted = Wanted::new();
     let mut from = u64::MAX;
     for name in names.collect::<BTreeSet<_>>() {
-        let audiences = view.workspace(name).map(|w| w.audiences.clone());
-        let audiences = audiences.unwrap_or_default();
+        let audiences = view.workspace(name).map(|w| w.audiences.clone()).unwrap_or_default();
         let sweep = state.audiences.sweep(name);
         let is_same = sweep.definitions == audiences.fingerprint();
         if let Some(next) = if is_same { sweep.next } else { Some(0) } {

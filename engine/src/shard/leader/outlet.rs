@@ -112,8 +112,7 @@ impl Outlet {
     /// The number of running attempts.
     pub(crate) fn running(&self) -> usize {
         let state = self.state.lock();
-        let phases = state.attempts.values();
-        phases.filter(|phase| **phase == Phase::Running).count()
+        state.attempts.values().filter(|phase| **phase == Phase::Running).count()
     }
 }
 

@@ -57,8 +57,7 @@ fn answer_unknown(waiter: Waiter, why: &str) {
 impl Waiter {
     fn all(self) -> impl Iterator<Item = Request> {
         let after = self.after.into_iter().map(|(request, ..)| request);
-        let asked = self.request.into_iter().chain(self.followers);
-        asked.chain(after)
+        self.request.into_iter().chain(self.followers).chain(after)
     }
 }
 
@@ -229,8 +228,8 @@ impl Pending {
     pub fn overtaken(&self) {
         self.entries.lock().clear();
         let waiters = self.waiters.lock();
-        let proposed = waiters.by_id.iter().filter(|(_, w)| w.proposed);
-        let mut proposed: Vec<DecisionId> = proposed.map(|(id, _)| *id).collect();
+        let mut proposed: Vec<DecisionId> =
+            waiters.by_id.iter().filter(|(_, w)| w.proposed).map(|(id, _)| *id).collect();
         drop(waiters);
         proposed.sort_unstable();
         self.unknown(&proposed, "a later state came from another node");
@@ -254,9 +253,8 @@ impl Pending {
     /// [`Pending::overtaken`].
     pub fn abandon(self: &Arc<Self>, mut applied: watch::Receiver<Option<Position>>) {
         let mut waiters = self.waiters.lock();
-        let ids = waiters.by_id.keys().copied();
         let (mut proposed, mut waiting): (Vec<DecisionId>, Vec<DecisionId>) =
-            ids.partition(|id| waiters.by_id[id].proposed);
+            waiters.by_id.keys().copied().partition(|id| waiters.by_id[id].proposed);
         // Sort the IDs so that simulations are reproducible.
         waiting.sort_unstable();
         let orphans: Vec<Waiter> = waiting.iter().filter_map(|id| waiters.remove(*id)).collect();

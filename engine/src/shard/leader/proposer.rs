@@ -100,11 +100,13 @@ pub async fn run(
         let mut batch: Vec<Proposal> = gathered.drain(..fits).collect();
         let ids: Vec<DecisionId> = batch.iter().map(|p| p.decision.id).collect();
         entry += 1;
-        let audit = (0..).zip(&batch).filter_map(|(sub, proposal)| {
-            let row = Some(proposal.audit.as_deref()?.clone());
-            Some(stored::DecisionAudit { sub, row })
-        });
-        let audit = audit.collect();
+        let audit = (0..)
+            .zip(&batch)
+            .filter_map(|(sub, proposal)| {
+                let row = Some(proposal.audit.as_deref()?.clone());
+                Some(stored::DecisionAudit { sub, row })
+            })
+            .collect();
         let encoded = batch.iter_mut().map(|p| std::mem::take(&mut p.bytes));
         let message = stored::Decisions { audit, decisions: encoded.collect(), node, epoch, entry };
         let decisions: Vec<Arc<Decision>> = batch.into_iter().map(|p| p.decision).collect();
@@ -154,6 +156,9 @@ pub async fn run(
 pub(crate) async fn commit(group: &Group, entry: stored::CatalogAt) -> Result<(), String> {
     let body = entry.encode_to_vec();
     let until = Instant::now() + limits::DEADLINE;
-    let proposed = group.propose(EntryKind::CatalogAt, body.into(), until);
-    proposed.await.map(drop).map_err(|error| error.to_string())
+    group
+        .propose(EntryKind::CatalogAt, body.into(), until)
+        .await
+        .map(drop)
+        .map_err(|error| error.to_string())
 }

@@ -200,8 +200,7 @@ fn deadline(e: &Execution) -> Option<i64> {
 
 fn within(ranges: &[v1::TimeRange], time: Option<i64>) -> bool {
     let is_in = |t: i64| {
-        let mut ranges = ranges.iter();
-        ranges.any(|r| r.from.is_none_or(|from| t >= from) && r.to.is_none_or(|to| t < to))
+        ranges.iter().any(|r| r.from.is_none_or(|from| t >= from) && r.to.is_none_or(|to| t < to))
     };
     ranges.is_empty() || time.is_some_and(is_in)
 }

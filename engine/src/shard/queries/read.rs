@@ -371,8 +371,9 @@ pub fn by_id(
         let hash = customer_hash(&customer.workspace, &customer.customer.key);
         let first = (hash, id.slot, 0);
         let last = (hash, id.slot, u32::MAX);
-        let mut indexed = ended(replica, first, last, ENDED_OF_SLOT)?.into_iter();
-        let found = indexed.find(|e| e.execution.id(&e.workspace) == id);
+        let found = ended(replica, first, last, ENDED_OF_SLOT)?
+            .into_iter()
+            .find(|e| e.execution.id(&e.workspace) == id);
         return Ok(found.map(|e| e.execution));
     }
     if let Some(execution) = customer.executions.iter().find(|e| is(e)) {

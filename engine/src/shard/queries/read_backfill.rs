@@ -52,12 +52,15 @@ pub fn from_entry(entry: v1::TimelineEntry, backfill: &mut Backfill) -> Result<(
         Some(v1::timeline_entry::cause::Cause::Signal(sent)) => Some(signal_from_stored(sent)?),
         _ => None,
     };
-    let events = entry.parts.into_iter().flat_map(|part| part.events);
-    let events = events.map(|event| {
-        let number = event.number;
-        event_from_stored(event, number, at, occurred)
-    });
-    let events = events.collect::<Result<Vec<Event>, _>>()?;
+    let events = entry
+        .parts
+        .into_iter()
+        .flat_map(|part| part.events)
+        .map(|event| {
+            let number = event.number;
+            event_from_stored(event, number, at, occurred)
+        })
+        .collect::<Result<Vec<Event>, _>>()?;
     backfill.record(signal.as_ref(), &events);
     Ok(())
 }

@@ -72,8 +72,10 @@ pub fn slots(
     limit: usize,
 ) -> (Vec<(u64, Slot)>, Option<u64>) {
     let state = replica.state().lock();
-    let all = state.buckets.iter_from(Bound::Included(*hashes.start()));
-    let mut all = all.take_while(|(hash, _)| hashes.contains(*hash));
+    let mut all = state
+        .buckets
+        .iter_from(Bound::Included(*hashes.start()))
+        .take_while(|(hash, _)| hashes.contains(*hash));
     let first = all.by_ref().take(limit).map(|(hash, slot)| (*hash, slot.clone())).collect();
     (first, all.next().map(|(hash, _)| *hash))
 }

@@ -127,9 +127,10 @@ impl ShardMachine {
         if self.history.sound().is_err() {
             return Ok(());
         }
-        let deleted = self.history.delete_erased(self.shard);
-        let deleted = deleted.and_then(|()| self.history.delete_expired(self.shard));
-        deleted.map_err(|e| e.to_string())
+        self.history
+            .delete_erased(self.shard)
+            .and_then(|()| self.history.delete_expired(self.shard))
+            .map_err(|e| e.to_string())
     }
 
     /// Replaces the whole state.

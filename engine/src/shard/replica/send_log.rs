@@ -115,9 +115,10 @@ pub(in crate::shard) fn apply(record: &mut CustomerState, decision: &Decision) {
     let complete_after = record.last_at.0;
     let log = record.sends.get_or_insert_with(|| SendLog { complete_after, channels: Vec::new() });
     if let Some(now) = decision.change.rewind_to {
-        let channels = log.channels.iter_mut();
-        let times =
-            channels.flat_map(|kept| kept.times.iter_mut().chain([&mut kept.complete_after]));
+        let times = log
+            .channels
+            .iter_mut()
+            .flat_map(|kept| kept.times.iter_mut().chain([&mut kept.complete_after]));
         for time in times.chain([&mut log.complete_after]) {
             *time = now.0.min(*time);
         }

@@ -51,8 +51,8 @@ impl HistoryCheck for Checked {
 
     fn mark(&self, mark: &stored::HistoryMark) -> Result<(), String> {
         position_of(self.shard, mark)?;
-        let meta = mark.meta.clone();
-        let meta = meta.ok_or("the mark of history does not say what the shard counts")?;
+        let meta =
+            mark.meta.clone().ok_or("the mark of history does not say what the shard counts")?;
         crate::shard::checkpoint::read_meta(&mut crate::shard::state::ShardState::default(), meta)
             .map_err(|e| e.to_string())
     }

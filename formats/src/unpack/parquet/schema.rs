@@ -192,8 +192,7 @@ mod tests {
         text += &"}".repeat(depth + 1);
         let schema = Arc::new(parse_message_type(&text).unwrap());
         let file = tempfile::NamedTempFile::new().unwrap();
-        let writer = SerializedFileWriter::new(file.as_file(), schema, Arc::default());
-        writer.unwrap().close().unwrap();
+        SerializedFileWriter::new(file.as_file(), schema, Arc::default()).unwrap().close().unwrap();
         SuppressionFile::open(file.path(), &SuppressionOptions::default()).map(drop)
     }
 

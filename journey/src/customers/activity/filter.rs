@@ -87,8 +87,12 @@ impl Activity {
         way: &Transition,
         instance: Option<&str>,
     ) -> LastActive {
-        let kinds = way.idle().into_iter().flat_map(|(kinds, _)| kinds);
-        let latest = kinds.filter_map(|kind| Some(self.signals.get(kind)?.last)).max();
+        let latest = way
+            .idle()
+            .into_iter()
+            .flat_map(|(kinds, _)| kinds)
+            .filter_map(|kind| Some(self.signals.get(kind)?.last))
+            .max();
         let mut tests = way.where_.iter().chain(&compiled.instance_key);
         let Some(filter) = Filter::of(compiled, way).filter(|_| self.watchers != 0) else {
             return LastActive {
@@ -97,12 +101,15 @@ impl Activity {
             };
         };
         let key = filter.key();
-        let own = self.filtered.get(&instance_entry(key, instance)).copied();
-        let matched = own.max(self.filtered.get(&key).copied());
+        let matched = self
+            .filtered
+            .get(&instance_entry(key, instance))
+            .copied()
+            .max(self.filtered.get(&key).copied());
         // A full `filtered` map evicts its oldest entry. This trigger's entry may have been evicted, in which case its time was
         // no later than the oldest that remains.
-        let dropped = self.filtered.values().copied().min();
-        let dropped = dropped.filter(|_| self.filtered.len() >= FILTERED_TIMES);
+        let dropped =
+            self.filtered.values().copied().min().filter(|_| self.filtered.len() >= FILTERED_TIMES);
         LastActive {
             certain: matched.filter(|_| tests.all(reads_only_signal)),
             possible: matched.max(dropped.min(latest)),

@@ -26,8 +26,11 @@ pub struct Times {
 
 fn idle_transitions<'a>(compiled: &'a Compiled, state: &Execution) -> Vec<&'a Transition> {
     let stage = stage_named(compiled, &state.visit.stage);
-    let ways = stage.into_iter().flat_map(|stage| &stage.transitions);
-    ways.filter(|way| way.idle().is_some()).collect()
+    stage
+        .into_iter()
+        .flat_map(|stage| &stage.transitions)
+        .filter(|way| way.idle().is_some())
+        .collect()
 }
 
 impl Times {

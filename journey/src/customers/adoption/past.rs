@@ -97,8 +97,11 @@ impl Run {
         };
         let is_the_end = |to: usize| version.stages[to].end == self.outcome;
         let is_led_to_by_signal = |stage: &Stage| {
-            let mut ways = stage.transitions.iter().filter(|way| way.to.is_some_and(is_the_end));
-            ways.any(|way| !way.trigger.is_timed())
+            stage
+                .transitions
+                .iter()
+                .filter(|way| way.to.is_some_and(is_the_end))
+                .any(|way| !way.trigger.is_timed())
         };
         self.outcome.as_deref() != Some(CONVERTED)
             && !version.goal.as_ref().is_some_and(|goal| is_the_end(goal.stage))

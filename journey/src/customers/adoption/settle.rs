@@ -50,13 +50,13 @@ pub fn settle(
         let events = match superseded().find(|s| s.ends == id(before)) {
             Some(ending) => merging.end(before, ending.continues.is_some()),
             None => {
-                let others = superseded().filter(|s| s.continues == Some(id(before)));
-                let others = others.filter_map(|s| {
-                    Some(Predecessor {
-                        state: active().find(|e| id(e) == s.ends)?,
-                        is_rival: s.is_rival,
-                    })
-                });
+                let others =
+                    superseded().filter(|s| s.continues == Some(id(before))).filter_map(|s| {
+                        Some(Predecessor {
+                            state: active().find(|e| id(e) == s.ends)?,
+                            is_rival: s.is_rival,
+                        })
+                    });
                 merging.survive(before, &others.collect::<Vec<_>>())
             }
         };

@@ -97,8 +97,10 @@ impl<'a> Contest<'a> {
     }
 
     fn is_broadcast(&self) -> bool {
-        let mut journeys = self.runs.iter().map(|e| &e.run.journey);
-        journeys.any(|journey| broadcast::of_journey(journey).is_some())
+        self.runs
+            .iter()
+            .map(|e| &e.run.journey)
+            .any(|journey| broadcast::of_journey(journey).is_some())
     }
 
     /// Whether a broadcast's run has reached its sending stage, and no earlier merge has withdrawn its email.
@@ -110,16 +112,20 @@ impl<'a> Contest<'a> {
     /// Decides which active run continues and which end. Returns `None` if all continue, as in a journey with concurrent runs.
     pub(super) fn verdict(&self) -> Option<Verdict> {
         let first = self.runs.first()?.run;
-        let live = self.catalog.entering(&first.journey, &self.merge.link.into);
-        let live = live.map(|(_, compiled)| compiled);
-        let compiled = live.or_else(|| self.catalog.version(&first.journey, first.version));
+        let compiled = self
+            .catalog
+            .entering(&first.journey, &self.merge.link.into)
+            .map(|(_, compiled)| compiled)
+            .or_else(|| self.catalog.version(&first.journey, first.version));
         let once = match compiled?.reentry {
             Reentry::Concurrent => return None,
             reentry => reentry == Reentry::Never,
         };
-        let active = self.runs.iter().filter(|e| e.run.is_active());
-        let (over, rivals): (Vec<Entrant<'_>>, Vec<Entrant<'_>>) =
-            active.partition(|entrant| self.is_over(entrant, once));
+        let (over, rivals): (Vec<Entrant<'_>>, Vec<Entrant<'_>>) = self
+            .runs
+            .iter()
+            .filter(|e| e.run.is_active())
+            .partition(|entrant| self.is_over(entrant, once));
         let best = rivals.iter().reduce(|best, other| match self.compare(other, best) {
             Ordering::Greater => other,
             Ordering::Less | Ordering::Equal => best,

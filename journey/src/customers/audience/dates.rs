@@ -76,8 +76,9 @@ impl Entry {
                 }
                 Some(occurrence)
             });
-            let all = kept.into_iter().chain(calendar.first_after(now));
-            all.min_by_key(|occurrence| occurrence.due)
+            kept.into_iter()
+                .chain(calendar.first_after(now))
+                .min_by_key(|occurrence| occurrence.due)
         });
         store(dates, state.armed_for(next));
     }
@@ -174,8 +175,7 @@ impl DateEntries {
 
     /// The highest catalog position of any rule.
     pub fn newest(&self) -> u64 {
-        let positions = self.entries.iter().map(|entry| entry.position);
-        positions.max().unwrap_or(0)
+        self.entries.iter().map(|entry| entry.position).max().unwrap_or(0)
     }
 
     /// Whether a rule's date or time zone depends on this top-level field of the customer.
@@ -249,8 +249,10 @@ impl DateEntries {
         dropped: &mut u32,
     ) -> Option<Signal> {
         loop {
-            let armed = dates.iter().filter_map(|date| Some((date.next?, *date)));
-            let first = armed.min_by_key(|(due, _)| *due);
+            let first = dates
+                .iter()
+                .filter_map(|date| Some((date.next?, *date)))
+                .min_by_key(|(due, _)| *due);
             let (due, mut state) = first.filter(|(due, _)| *due <= now)?;
             let key = state.key;
             let calendar = |fired| self.entry(customer, key)?.calendar(customer, fired);
@@ -307,18 +309,22 @@ impl DateEntries {
         before: &[ArmedDate],
         after: &Customer,
     ) -> Vec<(String, Time)> {
-        let new = after.audiences.dates().iter().filter(|date| !before.contains(date));
-        new.filter_map(|date| Some((self.entry(after, date.key)?.journey.name.clone(), date.next?)))
+        after
+            .audiences
+            .dates()
+            .iter()
+            .filter(|date| !before.contains(date))
+            .filter_map(|date| {
+                Some((self.entry(after, date.key)?.journey.name.clone(), date.next?))
+            })
             .collect()
     }
 
     fn of(&self, customer: &Customer) -> impl Iterator<Item = &Entry> {
-        let entries = self.entries.iter();
-        entries.filter(move |entry| entry.applies_to(customer))
+        self.entries.iter().filter(move |entry| entry.applies_to(customer))
     }
 
     fn entry(&self, customer: &Customer, key: u32) -> Option<&Entry> {
-        let mut entries = self.entries.iter();
-        entries.find(|entry| entry.rule.key == key && entry.applies_to(customer))
+        self.entries.iter().find(|entry| entry.rule.key == key && entry.applies_to(customer))
     }
 }

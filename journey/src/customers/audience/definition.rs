@@ -99,8 +99,7 @@ impl Audience {
 
     /// The signal types that the condition asks about.
     pub fn signal_types(&self) -> BTreeSet<&str> {
-        let measures = self.measures().iter();
-        measures.map(|m| m.signal_type.as_str()).collect()
+        self.measures().iter().map(|m| m.signal_type.as_str()).collect()
     }
 
     /// The attributes and identifiers that the condition names.
@@ -176,8 +175,8 @@ impl<'a> Fields<'a> {
 }
 
 fn read(text: &str, rules: Rules) -> Result<Audience, Vec<Problem>> {
-    let root = document::read(text);
-    let root = root.map_err(|e| vec![problem((e.line, e.column), "", e.message)])?;
+    let root =
+        document::read(text).map_err(|e| vec![problem((e.line, e.column), "", e.message)])?;
     let NodeKind::Map(entries) = &root.kind else {
         let found = root.describe();
         let message = format!("expected the keys `audience` and `when`, found {found}");
@@ -203,12 +202,20 @@ fn read(text: &str, rules: Rules) -> Result<Audience, Vec<Problem>> {
     let (Some(name), Some(when), []) = (name, when, fields.problems.as_slice()) else {
         return Err(fields.problems);
     };
-    let paths = when.builtins().iter().map(|path| path.0.as_slice());
-    let of_customer = paths.filter(|path| path.first().is_some_and(|root| root == "customer"));
-    let names: Vec<Option<&String>> = of_customer.map(|path| path.get(1)).collect();
+    let names: Vec<Option<&String>> = when
+        .builtins()
+        .iter()
+        .map(|path| path.0.as_slice())
+        .filter(|path| path.first().is_some_and(|root| root == "customer"))
+        .map(|path| path.get(1))
+        .collect();
     let reads_everything = names.contains(&None);
-    let sources = names.into_iter().flatten().flat_map(|name| reading::sources_of(name));
-    let attributes = sources.map(str::to_owned).collect();
+    let attributes = names
+        .into_iter()
+        .flatten()
+        .flat_map(|name| reading::sources_of(name))
+        .map(str::to_owned)
+        .collect();
     Ok(Audience {
         key: Key::of(&name),
         name,

@@ -63,8 +63,11 @@ impl Compiled {
         now: Time,
     ) -> Option<&Exit> {
         self.exit.iter().find(|exit| {
-            let mut named = exit.on.iter().filter_map(|kind| notice_of(kind));
-            let found = named.find(|(audience, joined)| !joined && Key::of(audience) == key);
+            let found = exit
+                .on
+                .iter()
+                .filter_map(|kind| notice_of(kind))
+                .find(|(audience, joined)| !joined && Key::of(audience) == key);
             found.is_some_and(|(audience, _)| {
                 exit.holds_outside(self, audience, customer, execution, now)
             })
@@ -84,8 +87,10 @@ impl Exit {
     ) -> bool {
         let notice = notice(audience, &Membership::outside(Key::of(audience), now));
         let scope = Scope { signal: Some(&notice), customer, execution: Some(execution), now };
-        let mut conditions = self.where_.iter().chain(&self.when);
-        conditions.all(|condition| condition.holds(&version.base, &scope) == Ok(true))
+        self.where_
+            .iter()
+            .chain(&self.when)
+            .all(|condition| condition.holds(&version.base, &scope) == Ok(true))
     }
 }
 

@@ -60,12 +60,17 @@ impl Audience {
         };
         // A count with missing signals is a lower bound: it can prove "at least two orders", but not "at most two".
         // With several such counts, the customer is never taken to be a member.
-        let measures = self.measures().iter();
-        let incomplete = measures.filter(|measure| measure.is_incomplete(&customer.audiences, now));
-        let incomplete: BTreeSet<&String> = incomplete.map(|measure| &measure.text).collect();
+        let incomplete: BTreeSet<&String> = self
+            .measures()
+            .iter()
+            .filter(|measure| measure.is_incomplete(&customer.audiences, now))
+            .map(|measure| &measure.text)
+            .collect();
         let is_certain = || {
-            let bounds = self.when.numbers().into_iter().filter(|_| has_failed);
-            bounds
+            self.when
+                .numbers()
+                .into_iter()
+                .filter(|_| has_failed)
                 .flat_map(Reading::around)
                 .chain([Reading::Highest])
                 .all(|reading| holds(reading) == Ok(is_member))
@@ -80,8 +85,8 @@ impl Audience {
 
     /// A call of `count` or `sum` that could not be computed for one of the customer's signals.
     pub fn failed_measure(&self, customer: &Customer, now: Time) -> Option<&str> {
-        let mut measures = self.measures().iter();
-        let failed = measures.find(|measure| measure.has_failed(&customer.audiences, now));
+        let failed =
+            self.measures().iter().find(|measure| measure.has_failed(&customer.audiences, now));
         failed.map(|measure| measure.text.as_str())
     }
 

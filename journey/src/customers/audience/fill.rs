@@ -58,8 +58,13 @@ impl Audiences {
                 || (self.tracked[&measure.key].revision > position
                     && memberships.tally(measure.key).is_none())
         };
-        let unseen = self.all().iter().filter(|saved| saved.revision > position);
-        let from = unseen.map(|saved| saved.at).chain(upgrade).min();
+        let from = self
+            .all()
+            .iter()
+            .filter(|saved| saved.revision > position)
+            .map(|saved| saved.at)
+            .chain(upgrade)
+            .min();
         let may_have_left = upgrade.is_some() && customer.runs.iter().any(|run| run.is_active());
         let heard = self.all().iter().filter(|saved| {
             may_have_left
@@ -85,15 +90,19 @@ impl Audiences {
         from: Time,
         wanted: impl Fn(&Measure) -> bool,
     ) -> Fill {
-        let measures = self.tracked.values().map(|tracked| &tracked.measure);
-        let tallies = measures.filter(|measure| wanted(measure)).map(|measure| {
-            let mut tally = Tally::new(measure.key);
-            let seen = customer.activity.signals.get(&measure.signal_type);
-            if let Some(seen) = seen.filter(|_| !measure.needs_each_signal()) {
-                measure.add(&mut tally, seen.last.0, 1);
-            }
-            (measure.clone(), tally)
-        });
+        let tallies = self
+            .tracked
+            .values()
+            .map(|tracked| &tracked.measure)
+            .filter(|measure| wanted(measure))
+            .map(|measure| {
+                let mut tally = Tally::new(measure.key);
+                let seen = customer.activity.signals.get(&measure.signal_type);
+                if let Some(seen) = seen.filter(|_| !measure.needs_each_signal()) {
+                    measure.add(&mut tally, seen.last.0, 1);
+                }
+                (measure.clone(), tally)
+            });
         Fill {
             tallies: tallies.collect(),
             known_since: earliest_time(customer),

@@ -220,8 +220,12 @@ impl Audiences {
     /// # Errors
     /// A message that names the exceeded limit, or the audience whose name has the same hash.
     pub fn check_room(&self, new: &Audience) -> Result<(), String> {
-        let all = self.saved.iter().map(|saved| &*saved.audience);
-        let others: Vec<&Audience> = all.filter(|other| other.name != new.name).collect();
+        let others: Vec<&Audience> = self
+            .saved
+            .iter()
+            .map(|saved| &*saved.audience)
+            .filter(|other| other.name != new.name)
+            .collect();
         if others.len() >= MAX_AUDIENCES {
             return Err(format!(
                 "a workspace can have at most {MAX_AUDIENCES} audiences; delete one first"
@@ -233,8 +237,13 @@ impl Audiences {
                 new.name, other.name
             ));
         }
-        let measures = others.into_iter().chain([new]).flat_map(Audience::measures);
-        let totals: BTreeSet<u64> = measures.filter(|m| m.is_total()).map(|m| m.key).collect();
+        let totals: BTreeSet<u64> = others
+            .into_iter()
+            .chain([new])
+            .flat_map(Audience::measures)
+            .filter(|m| m.is_total())
+            .map(|m| m.key)
+            .collect();
         if totals.len() > MAX_MEASURES {
             return Err(format!(
                 "the workspace's audiences would have {} different calls of `count` and `sum`, but the limit is \

@@ -416,8 +416,8 @@ impl Measure {
             MeasureKind::Happened | MeasureKind::Count => 1.0,
         };
         let tally = memberships.tally(self.key).into_iter();
-        let slots = tally.flat_map(|tally| &tally.slots);
-        slots
+        tally
+            .flat_map(|tally| &tally.slots)
             .map(|(slot, amount)| (Time(slot.saturating_mul(width)), *amount as f64 / units))
             .collect()
     }

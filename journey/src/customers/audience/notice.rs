@@ -48,9 +48,12 @@ impl Audiences {
         }
         let resumed = self.resumed.map_or(Time(i64::MIN), |(_, at)| at);
         let drop_before = now.plus(Span(-LATEST_NOTICE.0)).max(resumed);
-        let pending = before.entries().iter();
-        let pending = pending.filter_map(|entry| Some((self.notice_due(entry)?, *entry)));
-        let mut due: Vec<(Time, Membership)> = pending.filter(|(due, _)| *due <= now).collect();
+        let mut due: Vec<(Time, Membership)> = before
+            .entries()
+            .iter()
+            .filter_map(|entry| Some((self.notice_due(entry)?, *entry)))
+            .filter(|(due, _)| *due <= now)
+            .collect();
         // A customer who moves from one audience to another leaves first, so that a journey can end before it starts again.
         due.sort_by_key(|(due, entry)| (*due, entry.member));
         let record = customer.audiences.edit();

@@ -165,8 +165,7 @@ impl Memberships {
 
     /// The audiences in which the customer is recorded as a member, ignoring changes that are due but not yet applied.
     pub fn counted_in(&self) -> impl Iterator<Item = Key> {
-        let members = self.entries().iter().filter(|entry| entry.member);
-        members.map(|entry| entry.key)
+        self.entries().iter().filter(|entry| entry.member).map(|entry| entry.key)
     }
 
     pub fn dates(&self) -> &[ArmedDate] {

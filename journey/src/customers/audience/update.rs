@@ -178,8 +178,8 @@ impl Audiences {
         // A gap is a stretch of missing history. A join that happens only because a gap has aged out must not start a journey
         // (see `cause_of_due`). For a tally that no audience uses any more, the time at which that happens is unknown, so
         // remember that it had a gap before dropping it.
-        let mut tallies = record.tallies.iter();
-        let drops_gap = tallies.any(|t| t.gap.is_some() && !self.tracked.contains_key(&t.key));
+        let drops_gap =
+            record.tallies.iter().any(|t| t.gap.is_some() && !self.tracked.contains_key(&t.key));
         record.tallies.retain(|t| self.tracked.contains_key(&t.key));
         self.take_fill(customer, fill, now);
         for saved in self.all() {
@@ -255,8 +255,7 @@ impl Audiences {
             }
             !tally.is_empty()
         });
-        let entries = record.entries.iter();
-        let changes = entries.flat_map(|entry| [entry.next, self.notice_due(entry)]);
+        let changes = record.entries.iter().flat_map(|entry| [entry.next, self.notice_due(entry)]);
         let dates = record.dates.iter().map(|date| date.next);
         record.due = changes.chain(dates).chain([settles]).flatten().min();
         if *record == *before.record() {
@@ -298,8 +297,7 @@ fn set(
     at: Time,
 ) {
     let key = saved.audience.key();
-    let known = customer.audiences.get(key).copied();
-    let mut entry = known.unwrap_or(Membership::outside(key, at));
+    let mut entry = customer.audiences.get(key).copied().unwrap_or(Membership::outside(key, at));
     entry.next = next;
     if entry.member != member {
         let was_announced = entry.announced;

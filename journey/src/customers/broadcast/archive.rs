@@ -48,8 +48,12 @@ impl Archive {
 impl Customer {
     /// The customer's execution of a broadcast, if it is archived.
     pub fn archived(&self, batch: u64, journey: &str) -> Option<ExecutionId> {
-        let mut groups = self.broadcasts.as_ref()?.groups.iter();
-        let (&(customer, run), _) = groups.find(|(_, all)| all.binary_search(&batch).is_ok())?;
+        let (&(customer, run), _) = self
+            .broadcasts
+            .as_ref()?
+            .groups
+            .iter()
+            .find(|(_, all)| all.binary_search(&batch).is_ok())?;
         let slot = slot_hash(journey, None);
         Some(ExecutionId { customer, slot, run })
     }
@@ -71,8 +75,7 @@ impl Customer {
         };
         // A merge can leave several runs of one broadcast, of which only the latest may send the email.
         let is_latest = |run: &&Run| {
-            let mut all = self.runs.iter();
-            all.all(|other| other.run <= run.run || other.journey != run.journey)
+            self.runs.iter().all(|other| other.run <= run.run || other.journey != run.journey)
         };
         self.runs.iter().filter(is_latest).filter_map(archived).collect()
     }

@@ -74,8 +74,7 @@ fn read(value: &Value) -> Result<Option<bool>, String> {
 }
 
 fn flags(signal: &Signal) -> impl Iterator<Item = &Value> {
-    let attributes = signal.attributes.iter();
-    attributes.filter(|(name, _)| is_flag(name)).map(|(_, value)| value)
+    signal.attributes.iter().filter(|(name, _)| is_flag(name)).map(|(_, value)| value)
 }
 
 /// Refuses a signal whose `unsubscribed` cannot be read, because a guess could lose an opt-out.

@@ -29,8 +29,11 @@ pub fn subscribe_topic(url: &str) -> Option<&str> {
 
 /// The topics of the `subscribe:` links in plain text, Markdown or HTML.
 pub fn subscribe_topics(source: &str) -> std::collections::BTreeSet<&str> {
-    let urls = source.split(['(', ')', '<', '>', '"', '\'', '=', '\r', '\n']).skip(1);
-    urls.filter_map(|url| subscribe_topic(url.rsplit("]: ").next()?)).collect()
+    source
+        .split(['(', ')', '<', '>', '"', '\'', '=', '\r', '\n'])
+        .skip(1)
+        .filter_map(|url| subscribe_topic(url.rsplit("]: ").next()?))
+        .collect()
 }
 
 /// Whether HTML has a link to [`UNSUBSCRIBE`] or [`PREFERENCES`].
@@ -106,8 +109,11 @@ pub fn lies_ahead(compiled: &Compiled, action: &Action, execution: &Execution) -
 /// staff would bypass their opt-out.
 pub fn is_internal(action: &Action, customer: &Customer) -> bool {
     let fixed_elsewhere = || {
-        let fixed = action.to.as_ref().filter(|to| to.is_plain());
-        fixed.is_some_and(|to| !is_own_address(&to.source, customer))
+        action
+            .to
+            .as_ref()
+            .filter(|to| to.is_plain())
+            .is_some_and(|to| !is_own_address(&to.source, customer))
     };
     action.kind.goes_to(Destination::Relay)
         && action.options.internal.unwrap_or_else(fixed_elsewhere)
@@ -183,8 +189,10 @@ fn withdrawn(
 /// that timer, and its message should still be sent.
 fn left_by_time(compiled: &Compiled, stage: &Stage, here: &str) -> bool {
     let here = compiled.by_name.get(here).copied();
-    let transitions = stage.transitions.iter().filter(|t| t.to == here);
-    let mut timed = transitions
+    let mut timed = stage
+        .transitions
+        .iter()
+        .filter(|t| t.to == here)
         .map(|t| t.trigger.is_timed())
         .chain(stage.deadlines.iter().filter(|d| d.to == here).map(|_| true))
         .peekable();

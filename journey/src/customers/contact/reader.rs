@@ -63,8 +63,8 @@ impl Reader {
         };
         // With a fallback or a condition, any of the values may have supplied the address.
         let has_literal = bare(&computed.source).contains('@');
-        let readers = paths(&computed.source).map(judge);
-        readers
+        paths(&computed.source)
+            .map(judge)
             .chain(has_literal.then_some(Reader::Other))
             .reduce(|a, b| if a == b { a } else { Reader::Unconfirmed })
             .unwrap_or(Reader::Unconfirmed)
@@ -99,8 +99,11 @@ pub(crate) fn names_own_address(path: &str) -> bool {
 
 /// An address without its display name.
 pub fn bare(to: &str) -> &str {
-    let named = to.trim().strip_suffix('>').and_then(|to| to.rsplit_once('<'));
-    named.map_or(to, |(_, address)| address).trim()
+    to.trim()
+        .strip_suffix('>')
+        .and_then(|to| to.rsplit_once('<'))
+        .map_or(to, |(_, address)| address)
+        .trim()
 }
 
 /// What the name of a value says about whose address it holds.
@@ -130,9 +133,12 @@ impl Wording {
             Some((_, rest)) if rest.contains('.') => rest,
             _ => path,
         };
-        let words = names.split(|c: char| !c.is_alphabetic());
-        let words = words.filter(|word| !word.is_empty());
-        words.map(Wording::of_word).max().unwrap_or(Wording::Neutral)
+        names
+            .split(|c: char| !c.is_alphabetic())
+            .filter(|word| !word.is_empty())
+            .map(Wording::of_word)
+            .max()
+            .unwrap_or(Wording::Neutral)
     }
 
     fn of_word(word: &str) -> Wording {
@@ -156,8 +162,7 @@ impl Wording {
 
 /// The expressions of a `to`, except those in its display name.
 fn expressions(source: &str) -> impl Iterator<Item = &str> {
-    let opened = bare(source).split("{{").skip(1);
-    opened.filter_map(|rest| rest.split("}}").next())
+    bare(source).split("{{").skip(1).filter_map(|rest| rest.split("}}").next())
 }
 
 /// The values that the address in a `to` reads, such as `customer.email` or `customer["Work email"]`, without method names.

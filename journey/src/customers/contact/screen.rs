@@ -266,10 +266,8 @@ fn has_old_address(
         let now = text.value(&version.base, scope);
         now.is_ok_and(|now| body.contains(&now.to_json()))
     };
-    let reads = |e: &Expression, name: &str| {
-        let mut paths = e.builtins().iter();
-        paths.any(|path| path.0 == ["customer", name])
-    };
+    let reads =
+        |e: &Expression, name: &str| e.builtins().iter().any(|path| path.0 == ["customer", name]);
     let mentions = |text: &Template, name: &str| text.expressions().any(|e| reads(e, name));
     let is_used = |name: &&str| texts.iter().any(|text| mentions(text, name));
     let Some(name) = ADDRESSES.into_iter().rev().find(is_used) else {

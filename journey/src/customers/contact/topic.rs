@@ -67,8 +67,10 @@ impl Topic {
     /// Looks up a translated field, falling back from a tag such as `de-CH` to `de`.
     fn translated(&self, mut language: &str, field: fn(&Translation) -> &String) -> Option<&str> {
         loop {
-            let mut all = self.translations.iter();
-            let found = all.find(|(tag, _)| tag.replace('_', "-").eq_ignore_ascii_case(language));
+            let found = self
+                .translations
+                .iter()
+                .find(|(tag, _)| tag.replace('_', "-").eq_ignore_ascii_case(language));
             if let Some(text) = found.map(|(_, t)| field(t)).filter(|text| !text.is_empty()) {
                 return Some(text.as_str());
             }
@@ -126,8 +128,11 @@ impl ContactPolicy {
 
     /// A message's topic. A call's own `topic` takes precedence, but only if the policy defines it.
     pub fn topic_of<'a>(&self, options: &'a MessageOptions) -> Option<&'a str> {
-        let own = options.call_topic.as_deref();
-        own.filter(|name| self.topic(name).is_some()).or(options.topic.as_deref())
+        options
+            .call_topic
+            .as_deref()
+            .filter(|name| self.topic(name).is_some())
+            .or(options.topic.as_deref())
     }
 
     pub(super) fn check_topics(&self) -> Result<(), String> {

@@ -52,8 +52,12 @@ impl DateCounters {
 
     /// The stored name of the latest version's counter that the compiler named `compiled`.
     pub(crate) fn name<'a>(&'a self, compiled: &'a str, is_daily: bool) -> &'a str {
-        let mut last = self.0.last().into_iter().flatten();
-        let found = last.find(|c| c.is_daily == is_daily && c.compiled == compiled);
+        let found = self
+            .0
+            .last()
+            .into_iter()
+            .flatten()
+            .find(|c| c.is_daily == is_daily && c.compiled == compiled);
         found.and_then(|c| c.name.as_deref()).unwrap_or(compiled)
     }
 

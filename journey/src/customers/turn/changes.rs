@@ -118,8 +118,7 @@ impl Changes {
     }
 
     pub(super) fn refuses_entry(&self) -> bool {
-        let mut parts = self.parts.iter();
-        parts.any(|part| part.run == 0 && part.refusal().is_some())
+        self.parts.iter().any(|part| part.run == 0 && part.refusal().is_some())
     }
 }
 

@@ -88,8 +88,8 @@ pub struct Fetched {
 
 impl Fetched {
     fn is_granted(&self, journey: &str, cap: &EntryCap) -> Option<bool> {
-        let mut places = self.places.iter();
-        let found = places.find(|(r, _)| r.journey == journey && r.cap.counter == cap.counter);
+        let found =
+            self.places.iter().find(|(r, _)| r.journey == journey && r.cap.counter == cap.counter);
         found.map(|(_, is_granted)| *is_granted)
     }
 

@@ -22,8 +22,7 @@ fn execution<'a>(context: &Context<'a>, part: &PlanPart) -> Option<&'a Arc<Execu
     let PlanPart::Existing { journey, instance, run, .. } = part else {
         return None;
     };
-    let mut all = context.record?.executions.iter();
-    all.find(|e| e.is_run(journey, instance, *run))
+    context.record?.executions.iter().find(|e| e.is_run(journey, instance, *run))
 }
 
 /// The [`run_hash`] of the new run, if `part` is an entry.

@@ -61,10 +61,8 @@ pub(super) fn prepare(
     input: Input<'_>,
 ) -> Result<Prepared, Need> {
     let ExecutionKey { journey, instance, .. } = key.clone();
-    let unsettled = |run| {
-        let mut all = context.record?.executions.iter();
-        all.find(|e| e.is_run(&journey, &instance, run))
-    };
+    let unsettled =
+        |run| context.record?.executions.iter().find(|e| e.is_run(&journey, &instance, run));
     let refused = |why| Ok(Prepared::Done(Outcome::Refused(why)));
     // Search the executions first. One that has ended with actions pending may no longer be in `customer.runs`, for
     // example when a later run has started.
@@ -72,18 +70,15 @@ pub(super) fn prepare(
     let mut purpose = Purpose::Effect;
     if let Input::Command(_, command) = input {
         purpose = Purpose::Command;
-        let runs = customer.runs.iter();
-        let runs = runs.filter(|r| r.journey == journey && r.instance == instance);
+        let runs = customer.runs.iter().filter(|r| r.journey == journey && r.instance == instance);
         let shows_end = |r: &Run| key.run < r.run || (key.run == r.run && !r.is_active());
         let is_settled = found.is_none() && key.run > 0 && runs.clone().any(shows_end);
         if is_settled && command.what == CommandKind::ClearIncident {
-            let ended = context.fetched.ended.as_ref();
-            let ended = ended.ok_or_else(|| Need::Ended(key.clone()))?;
+            let ended = context.fetched.ended.as_ref().ok_or_else(|| Need::Ended(key.clone()))?;
             found = ended.as_ref().map(|e| (e.run, e.version));
         }
         if found.is_none() || !command.what.may_follow_the_end() {
-            let named = runs.filter(|r| key.run == 0 || r.run == key.run);
-            let named = named.max_by_key(|r| r.run);
+            let named = runs.filter(|r| key.run == 0 || r.run == key.run).max_by_key(|r| r.run);
             if let Some(Run { run, .. }) = named.filter(|r| !r.is_active()) {
                 let why = if command.what.may_follow_the_end() {
                     " and has no failed actions left"

@@ -47,8 +47,12 @@ impl Replay {
             Input::EndHistory => {}
             Input::Signal(sent) => replay.until = sent.signal.time.filter(|_| sent.signal.history),
             Input::Timer { execution, visit, place, .. } => {
-                let mut timers = executions.iter().find(|e| execution.is(e))?.timers.iter();
-                timers.find(|t| t.replay_at.is_none() && t.visit == visit && t.place == place)?;
+                executions
+                    .iter()
+                    .find(|e| execution.is(e))?
+                    .timers
+                    .iter()
+                    .find(|t| t.replay_at.is_none() && t.visit == visit && t.place == place)?;
                 replay.only = Some(execution.clone());
             }
             _ => return None,

@@ -37,11 +37,11 @@ pub(super) fn read(text: &str) -> Option<(DateTime, bool, Option<Offset>)> {
     }
     let text = text.replace(',', " ").replace("UTC", "+0000").replace("GMT", "+0000");
     let starts_with = |date: &&str| strtime::BrokenDownTime::parse_prefix(date, &text).is_ok();
-    let mut formats = DATES
+    let parsed = DATES
         .into_iter()
         .filter(starts_with)
-        .flat_map(|date| TIMES.map(|time| [date, time].concat()));
-    let parsed = formats.find_map(|format| strtime::parse(format, &text).ok())?;
+        .flat_map(|date| TIMES.map(|time| [date, time].concat()))
+        .find_map(|format| strtime::parse(format, &text).ok())?;
     // Require a four-digit year, because any part of `01/02/03` could be the year.
     let local = parsed.to_datetime().ok().filter(|local| local.year() >= 1000)?;
     Some((local, parsed.hour().is_some(), parsed.offset()))

@@ -44,8 +44,7 @@ pub fn zone_or_offset(name: &str) -> Result<TimeZone, String> {
     };
     let two = |digits: &str, most: i32| {
         let whole = digits.len() == 2 && digits.bytes().all(|b| b.is_ascii_digit());
-        let number = digits.parse::<i32>().ok().filter(|_| whole);
-        number.filter(|n| *n <= most)
+        digits.parse::<i32>().ok().filter(|_| whole).filter(|n| *n <= most)
     };
     let offset = clock
         .split_once(':')

@@ -42,9 +42,14 @@ impl DecisionBuilder<'_> {
         kinds: &[String],
         fitting: Entries,
     ) -> (Option<usize>, Option<EventKind>) {
-        let seen = self.state.patterns.get(&transition.place);
-        let seen = seen.into_iter().flatten();
-        let mut signals: Vec<Entries> = seen.map(|s| bit(s.step as usize)).collect();
+        let mut signals: Vec<Entries> = self
+            .state
+            .patterns
+            .get(&transition.place)
+            .into_iter()
+            .flatten()
+            .map(|s| bit(s.step as usize))
+            .collect();
         let satisfied = signals.iter().fold(0, |all, one| all | one);
         if let Some(Progress::Matched(noted)) = self.state.progress(&transition.place) {
             // `noted` may be left over from an earlier visit. That is harmless: `signals` is empty until this visit's first

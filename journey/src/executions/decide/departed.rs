@@ -56,17 +56,20 @@ impl DecisionBuilder<'_> {
     }
 
     fn find_exit(&self, is_due: impl Fn(&Departure) -> bool) -> Option<Box<QuietExit>> {
-        let all = self.customer.audiences.record().departures.iter();
-        let mut due =
-            all.filter(|d| self.replay.is_none() && !self.ignores_departures && is_due(d));
-        due.find_map(|departure| {
-            let exit = departure.exit(self.compiled, self.customer, &self.state, self.at)?;
-            Some(Box::new(QuietExit {
-                state: self.state.clone(),
-                events: self.events.len(),
-                outcome: exit.outcome.clone(),
-                is_redefined: departure.kind == DepartureKind::Redefined,
-            }))
-        })
+        self.customer
+            .audiences
+            .record()
+            .departures
+            .iter()
+            .filter(|d| self.replay.is_none() && !self.ignores_departures && is_due(d))
+            .find_map(|departure| {
+                let exit = departure.exit(self.compiled, self.customer, &self.state, self.at)?;
+                Some(Box::new(QuietExit {
+                    state: self.state.clone(),
+                    events: self.events.len(),
+                    outcome: exit.outcome.clone(),
+                    is_redefined: departure.kind == DepartureKind::Redefined,
+                }))
+            })
     }
 }

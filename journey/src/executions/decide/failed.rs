@@ -54,8 +54,8 @@ impl DecisionBuilder<'_> {
         &mut self,
         settle: impl Fn(&mut Self, u64) -> Result<(), Refusal>,
     ) -> Result<(), Refusal> {
-        let failed = self.state.failed.iter();
-        let failed: Vec<(u64, bool)> = failed.map(|f| (f.number, f.unrendered.is_some())).collect();
+        let failed: Vec<(u64, bool)> =
+            self.state.failed.iter().map(|f| (f.number, f.unrendered.is_some())).collect();
         let mut refusal = Refusal::new("this execution has no failed actions");
         for (number, is_unrendered) in failed {
             match settle(self, number) {

@@ -45,14 +45,19 @@ impl DecisionBuilder<'_> {
     /// the split.
     pub(super) fn credit_milestones(&mut self, milestones: &[Milestone]) {
         self.credit(|target| {
-            let mut later = milestones.iter().filter(|m| m.occurred >= target.from);
-            later.any(|m| target.is_met_by(m.stage.as_deref(), m.occurred))
+            milestones
+                .iter()
+                .filter(|m| m.occurred >= target.from)
+                .any(|m| target.is_met_by(m.stage.as_deref(), m.occurred))
         });
     }
 
     fn credit(&mut self, is_met: impl Fn(&Target) -> bool) {
-        let all = self.state.experiments.iter();
-        let met = all.filter(|assigned| assigned.open_target().is_some_and(&is_met));
+        let met = self
+            .state
+            .experiments
+            .iter()
+            .filter(|assigned| assigned.open_target().is_some_and(&is_met));
         for event in met.map(|assigned| assigned.credit()).collect::<Vec<_>>() {
             self.emit(event);
         }
@@ -61,8 +66,9 @@ impl DecisionBuilder<'_> {
     /// What counts as a success in an experiment under `version`: the goal's stage, and its time window starting at `from`.
     pub(super) fn target(&self, version: &Compiled, from: Time, signal: Option<&Signal>) -> Target {
         let goal = version.goal.as_ref();
-        let within = goal.and_then(|goal| goal.within.as_ref());
-        let due = within.map(|wait| wait.due(from, &version.base, &self.scope(signal)));
+        let due = goal
+            .and_then(|goal| goal.within.as_ref())
+            .map(|wait| wait.due(from, &version.base, &self.scope(signal)));
         Target {
             stage: goal.map(|goal| version.stages[goal.stage].name.clone()),
             from,

@@ -161,11 +161,13 @@ impl DecisionBuilder<'_> {
 
     /// The name of an action whose result the transition needs and will never get.
     fn missing_result<'t>(&self, transition: &'t Transition) -> Option<&'t str> {
-        let paths = transition.when.iter().flat_map(|when| when.builtins());
-        let mut names = paths.filter_map(|path| match path.0.as_slice() {
-            [root, name, ..] if root == "action" => Some(name.as_str()),
-            _ => None,
-        });
+        let mut names =
+            transition.when.iter().flat_map(|when| when.builtins()).filter_map(|path| {
+                match path.0.as_slice() {
+                    [root, name, ..] if root == "action" => Some(name.as_str()),
+                    _ => None,
+                }
+            });
         names.find(|name| {
             let status = self.state.facts.get(&status_path(name)).map(|f| &f.value);
             let mut owed = self.state.owed.iter();

@@ -21,8 +21,11 @@ use std::sync::Arc;
 impl<'a> DecisionBuilder<'a> {
     /// The current stage's `idle` transitions that can still be taken in this visit.
     fn idle_transitions(&self) -> Vec<&'a Transition> {
-        let all = self.stage().into_iter().flat_map(|s| &s.transitions);
-        all.filter(|way| way.idle().is_some() && !self.state.has_acted(&way.place)).collect()
+        self.stage()
+            .into_iter()
+            .flat_map(|s| &s.transitions)
+            .filter(|way| way.idle().is_some() && !self.state.has_acted(&way.place))
+            .collect()
     }
 
     /// Restarts each `idle` trigger in the current stage for which the signal counts as activity.
@@ -115,13 +118,24 @@ impl<'a> DecisionBuilder<'a> {
     pub(super) fn count_after(&mut self, timer: &Timer, until: Time) {
         let stays = !self.state.is_ended() && self.state.visit.number == timer.visit;
         let has_fired = self.state.timers.iter().all(|t| t.place != timer.place);
-        let mut ways = self.idle_transitions().into_iter();
-        let Some(way) = ways.find(|way| stays && has_fired && way.place == timer.place) else {
+        let Some(way) = self
+            .idle_transitions()
+            .into_iter()
+            .find(|way| stays && has_fired && way.place == timer.place)
+        else {
             return;
         };
-        let times = self.customer.activity.times.get(&way.place).into_iter().flatten();
-        let times = times.copied().chain(self.last_active(way).possible);
-        let next = times.filter(|time| *time >= timer.due).min();
+        let next = self
+            .customer
+            .activity
+            .times
+            .get(&way.place)
+            .into_iter()
+            .flatten()
+            .copied()
+            .chain(self.last_active(way).possible)
+            .filter(|time| *time >= timer.due)
+            .min();
         if next > Some(until) {
             let due = until.plus(Span(1));
             let round = timer.round.saturating_add(1);
@@ -145,8 +159,10 @@ impl<'a> DecisionBuilder<'a> {
             // If the other customer's run has the same trigger, use the last activity that it recorded. It tested each signal
             // against `where`, so it is more precise than the activity summary.
             let checked = rivals.iter().filter_map(|(rival, version)| {
-                let mut ways = stage_named(version, &rival.visit.stage)?.transitions.iter();
-                let same = ways.find(|w| is_same_trigger(w, way) && !rival.has_acted(&w.place))?;
+                let same = stage_named(version, &rival.visit.stage)?
+                    .transitions
+                    .iter()
+                    .find(|w| is_same_trigger(w, way) && !rival.has_acted(&w.place))?;
                 let unchecked = overdue_since(rival, same).and(last.possible);
                 let since = Some(idle::since(rival, &same.place)).max(unchecked);
                 let is_same_stage = rival.visit.stage == self.state.visit.stage;
@@ -173,10 +189,12 @@ impl<'a> DecisionBuilder<'a> {
 
     /// Whether a timer belongs to an `idle` trigger that a waiting signal may restart.
     pub(super) fn may_be_restarted(&self, timer: &Timer) -> bool {
-        let mut ways = self.stage().into_iter().flat_map(|s| &s.transitions);
-        ways.find(|way| way.place == timer.place).is_some_and(|way| {
-            let mut waiting = self.state.waiting.iter();
-            waiting.any(|signal| way.is_restarted_by(&signal.kind))
-        })
+        self.stage()
+            .into_iter()
+            .flat_map(|s| &s.transitions)
+            .find(|way| way.place == timer.place)
+            .is_some_and(|way| {
+                self.state.waiting.iter().any(|signal| way.is_restarted_by(&signal.kind))
+            })
     }
 }

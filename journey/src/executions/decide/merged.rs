@@ -138,8 +138,8 @@ impl DecisionBuilder<'_> {
             return;
         }
         let (key, run) = Origin::or(state.origin.as_deref(), &state.customer, state.run);
-        let experiments = state.experiments.iter();
-        let experiments = experiments.map(|assigned| self.with_target(assigned, state, catalog));
+        let experiments =
+            state.experiments.iter().map(|assigned| self.with_target(assigned, state, catalog));
         let inherited = Inherited {
             from: Origin { key: key.clone(), run },
             experiments: experiments.collect(),

@@ -176,8 +176,7 @@ fn timer_changes(
         };
         changes.push(TimerChange { place, fate });
     }
-    let added = after.timers.iter();
-    let added = added.filter(|new| !continued.contains(&new.place));
+    let added = after.timers.iter().filter(|new| !continued.contains(&new.place));
     changes
         .extend(added.map(|new| TimerChange { place: new.place.clone(), fate: TimerFate::Added }));
     changes

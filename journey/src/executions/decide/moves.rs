@@ -397,9 +397,12 @@ impl DecisionBuilder<'_> {
 
     /// Cancels a wait whose date has moved into the past, or has been cleared. A timer that is merely late still fires.
     fn cancel_wait(&mut self, place: &str, due: Option<Time>) {
-        let mut timers = self.state.timers.iter();
-        let moved = timers.find(|t| t.place == place && Some(t.due) != due);
-        let moved = moved.filter(|t| !t.waits || (due.is_none() && !self.due_stays));
+        let moved = self
+            .state
+            .timers
+            .iter()
+            .find(|t| t.place == place && Some(t.due) != due)
+            .filter(|t| !t.waits || (due.is_none() && !self.due_stays));
         let is_pinned = due.is_some_and(|due| pins::holds(&self.state, place, due));
         if let Some(timer) = moved.filter(|_| !is_pinned && self.has(Feature::IfPast)) {
             self.emit(EventKind::TimerCancelled {

@@ -35,8 +35,10 @@ impl DecisionBuilder<'_> {
         }
         let now = self.at;
         let signal = self.state.waiting.first().cloned();
-        let imported = signal.as_ref().filter(|signal| signal.history);
-        let imported_at = imported.map(|signal| Moment::of(signal, now).occurred);
+        let imported_at = signal
+            .as_ref()
+            .filter(|signal| signal.history)
+            .map(|signal| Moment::of(signal, now).occurred);
         let timer = self.first_waiting_timer(imported_at);
         let until = imported_at.filter(|_| timer.is_none()).unwrap_or(now);
         let replay = Replay { now, until, releasing: true };

@@ -113,9 +113,12 @@ impl DecisionBuilder<'_> {
         let place = &reminder.place;
         // Use the real time even while importing history, because only rounds that are still in the future can be sent.
         let now = self.replay.map_or(self.at, |replay| replay.now);
-        let mut timers = self.state.timers.iter();
-        let armed = timers.find(|t| t.visit == visit && t.place == *place);
-        let armed = armed.map(|timer| (timer.due, timer.round));
+        let armed = self
+            .state
+            .timers
+            .iter()
+            .find(|t| t.visit == visit && t.place == *place)
+            .map(|timer| (timer.due, timer.round));
         let next = schedule.and_then(|schedule| {
             let sent = reminder.sent(&self.state, schedule.date);
             let ahead = |(due, round): &(_, u32)| *due > now && !sent.contains(round);

@@ -43,9 +43,11 @@ fn fingerprint(action: &Action, to: &str, body: &[u8], signal: Option<&Signal>) 
         Some(signal) => [signal.source.as_bytes(), signal.id.as_bytes()],
         None => [&[][..], body],
     };
-    let what = [action.place.as_str(), action.kind.word(), to].map(str::as_bytes);
-    let parts = what.into_iter().chain(cause);
-    parts.fold(0, |hash, part| xxhash_rust::xxh3::xxh3_64_with_seed(part, hash))
+    [action.place.as_str(), action.kind.word(), to]
+        .map(str::as_bytes)
+        .into_iter()
+        .chain(cause)
+        .fold(0, |hash, part| xxhash_rust::xxh3::xxh3_64_with_seed(part, hash))
 }
 
 /// Why an action was not created.
@@ -120,8 +122,12 @@ impl DecisionBuilder<'_> {
             let to = action.to.as_ref().and_then(|to| to.render(base, &scope).ok());
             (to.unwrap_or_default(), b"{}".to_vec())
         } else {
-            let round = self.state.facts.get(ROUND).map(|fact| &fact.value);
-            let round = round.filter(|_| Feature::Rounds.is_available_at(self.level));
+            let round = self
+                .state
+                .facts
+                .get(ROUND)
+                .map(|fact| &fact.value)
+                .filter(|_| Feature::Rounds.is_available_at(self.level));
             render(action, round, base, &scope)?
         };
         if self.replay.is_none() && to.trim().is_empty() && self.compiled.is_for_owner(action) {
@@ -130,8 +136,10 @@ impl DecisionBuilder<'_> {
         let fingerprint = Feature::ActionFingerprints
             .is_available_at(self.level)
             .then(|| fingerprint(action, &to, &body, signal));
-        let trace = signal.and_then(|signal| signal.trace).or(self.trace);
-        let trace = trace.filter(|_| self.has(Feature::TraceContext));
+        let trace = signal
+            .and_then(|signal| signal.trace)
+            .or(self.trace)
+            .filter(|_| self.has(Feature::TraceContext));
         Ok(event::Action {
             place: action.place.clone(),
             kind: action.kind,

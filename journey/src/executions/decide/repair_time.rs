@@ -63,8 +63,11 @@ impl<'a> DecisionBuilder<'a> {
     fn pin_fired_deadlines(&self, patterns: &mut Patterns) {
         let state = &self.state;
         let began = self.state.visit.began.at;
-        let of_stage = self.stage().into_iter().flat_map(|stage| &stage.deadlines);
-        let of_stage = of_stage.map(|deadline| (deadline, true));
+        let of_stage = self
+            .stage()
+            .into_iter()
+            .flat_map(|stage| &stage.deadlines)
+            .map(|deadline| (deadline, true));
         let of_journey = self.compiled.deadlines.iter().map(|d| (d, false));
         for (deadline, is_of_stage) in of_stage.chain(of_journey) {
             let place = &deadline.place;

@@ -126,8 +126,10 @@ impl DecisionBuilder<'_> {
 
     /// Whether a `Seen` event at this place only notes an `on` signal that arrived before its condition was true.
     fn came_early(&self, place: &str) -> bool {
-        let mut ways = self.stage().into_iter().flat_map(|s| &s.transitions);
-        ways.any(|way| way.place == place && matches!(way.trigger, Trigger::Any(_)))
+        self.stage()
+            .into_iter()
+            .flat_map(|s| &s.transitions)
+            .any(|way| way.place == place && matches!(way.trigger, Trigger::Any(_)))
     }
 
     /// Processes the entry signal: sets facts and variables, starts the first visit, and takes automatic transitions.

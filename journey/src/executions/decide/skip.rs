@@ -37,8 +37,11 @@ pub fn skip(
             // event time, so the signal cannot be skipped.
             Ok(value) if !from.uses("signal") => {
                 let value = fit(variable.kind, value, &compiled.base, state).ok();
-                let both = state.vars.get(&variable.name).zip(value);
-                both.is_none_or(|(known, value)| !known.same(&value))
+                state
+                    .vars
+                    .get(&variable.name)
+                    .zip(value)
+                    .is_none_or(|(known, value)| !known.same(&value))
             }
             _ => true,
         }

@@ -15,8 +15,7 @@ impl DecisionBuilder<'_> {
         let compiled = self.compiled;
         let customer = self.customer;
         let stored = customer.assignment(&compiled.name, &split.name);
-        let mut decided = self.events.iter().rev();
-        let just_now = decided.find_map(|event| match &event.what {
+        let just_now = self.events.iter().rev().find_map(|event| match &event.what {
             EventKind::Assigned(assigned) if assigned.split == split.name => Some(&assigned.group),
             _ => None,
         });

@@ -45,8 +45,11 @@ impl DecisionBuilder<'_> {
                     )));
                 }
                 let task = Task::of(&owed.action);
-                let resolved = task.as_ref().map(|t| t.resolve(self.compiled, result));
-                let result = resolved.transpose()?.unwrap_or_else(|| result.clone());
+                let result = task
+                    .as_ref()
+                    .map(|t| t.resolve(self.compiled, result))
+                    .transpose()?
+                    .unwrap_or_else(|| result.clone());
                 // The timeline keeps the outcome and notes even if the journey does not await the task.
                 let mut detail = by.actor.clone();
                 if task.is_some_and(|task| !task.outcomes().is_empty()) {

@@ -165,8 +165,13 @@ impl DecisionBuilder<'_> {
 
     /// Whether an action belongs to the current visit, or to the move that began the visit.
     fn is_of_this_visit(&self, action: &event::Action, context: &Unrendered) -> bool {
-        let ways = self.compiled.stages.iter().flat_map(|s| &s.transitions);
-        let mut moving = ways.filter(|way| way.to.is_some()).flat_map(|way| &way.actions);
+        let mut moving = self
+            .compiled
+            .stages
+            .iter()
+            .flat_map(|s| &s.transitions)
+            .filter(|way| way.to.is_some())
+            .flat_map(|way| &way.actions);
         let precedes_visit = Place::parse(&action.place).part == Part::Leave
             || moving.any(|defined| defined.place == action.place);
         context.visit.saturating_add(u32::from(precedes_visit)) == self.state.visit.number

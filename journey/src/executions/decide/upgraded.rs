@@ -26,8 +26,8 @@ impl DecisionBuilder<'_> {
         if !matches!(earlier, Err(Miss::Error(_))) {
             return earlier;
         }
-        let mut timers = self.state.timers.iter();
-        let armed = timers.find(|timer| timer.place == place).map(|timer| timer.due);
+        let armed =
+            self.state.timers.iter().find(|timer| timer.place == place).map(|timer| timer.due);
         match compute(&base.with_rules(Rules::Current)) {
             Ok(due) if due > self.at || Some(due) == armed => Ok(due),
             _ => earlier,

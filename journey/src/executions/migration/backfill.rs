@@ -220,8 +220,11 @@ pub(super) fn rebuilt<'a>(versions: Versions<'a>, stage: &str) -> Vec<&'a Transi
 }
 
 fn transition_at<'a>(compiled: &'a Compiled, place: &str) -> Option<&'a Transition> {
-    let mut transitions = compiled.stages.iter().flat_map(|stage| &stage.transitions);
-    transitions.find(|transition| transition.place == place)
+    compiled
+        .stages
+        .iter()
+        .flat_map(|stage| &stage.transitions)
+        .find(|transition| transition.place == place)
 }
 
 fn needs_values(old: &Compiled, new: &Compiled) -> bool {

@@ -42,8 +42,8 @@ impl Execution {
     pub fn carried(&self, action: &Action) -> Option<&Carried> {
         let owed = self.owed.iter().map(|o| (&o.action, &o.carried));
         let failed = self.failed.iter().map(|f| (&f.action, &f.carried));
-        let mut all = owed.chain(failed);
-        all.find_map(|(found, carried)| carried.as_deref().filter(|_| found == action))
+        owed.chain(failed)
+            .find_map(|(found, carried)| carried.as_deref().filter(|_| found == action))
     }
 
     /// The version that defines a pending or failed action.
@@ -96,9 +96,12 @@ pub(crate) fn apply(state: &mut Execution, migrated: &Migrated) {
                 stages: BTreeMap::new(),
             })
         });
-        let notes = migrated.notes.iter().map(|note| (&note.from, &note.to));
-        let mut places = notes.chain(&migrated.repeats);
-        let moved = places.find(|(from, _)| carried.reminder.as_ref() == Some(from));
+        let moved = migrated
+            .notes
+            .iter()
+            .map(|note| (&note.from, &note.to))
+            .chain(&migrated.repeats)
+            .find(|(from, _)| carried.reminder.as_ref() == Some(from));
         carried.reminder = moved.map(|(_, to)| to.clone());
         let is_known = |name: &String| carried.stages.values().any(|current| current == name);
         let mut added = migrated.stages.clone();

@@ -46,8 +46,8 @@ impl Versions<'_> {
                 Trigger::At(time) => time.source.clone(),
                 _ => crate::graph::trigger(transition),
             };
-            let kept = transition.keep.iter();
-            let kept: Vec<_> = kept.map(|(name, value)| (name, &value.source)).collect();
+            let kept: Vec<_> =
+                transition.keep.iter().map(|(name, value)| (name, &value.source)).collect();
             Profile {
                 group: Some(format!("{kind} {target:?}")),
                 fields: vec![
@@ -161,8 +161,10 @@ pub(crate) fn round(old: &Reminder, new: &Reminder, round: u32) -> Option<u32> {
     let profile =
         |lead: &Lead| Profile { group: None, fields: vec![lead.source.clone()], hours: Vec::new() };
     let pairs = pair((&old.leads[..], profile), (&new.leads[..], profile));
-    let mut rounds = pairs.into_iter().zip(1..);
-    rounds.find_map(|((lead, _), round)| std::ptr::eq(lead?, wanted).then_some(round))
+    pairs
+        .into_iter()
+        .zip(1..)
+        .find_map(|((lead, _), round)| std::ptr::eq(lead?, wanted).then_some(round))
 }
 
 fn name(compiled: &Compiled, stage: Option<usize>) -> Option<&str> {
@@ -217,6 +219,5 @@ fn pair<'t, T>(
     if let ([o], [n]) = (&old_left[..], &new_left[..]) {
         found[*n] = Some(*o);
     }
-    let found = found.into_iter().map(|o| o.map(|o| &old[o]));
-    found.zip(new).collect()
+    found.into_iter().map(|o| o.map(|o| &old[o])).zip(new).collect()
 }

@@ -51,11 +51,11 @@ pub fn losses(versions: Versions<'_>, stage: &str) -> Vec<String> {
 
 /// The signal types that trigger an exit rule, or a transition of a stage, by themselves.
 fn awaited<'a>(version: &'a Compiled, stage: Option<&'a Stage>) -> BTreeSet<&'a String> {
-    let ways = stage.into_iter().flat_map(|stage| &stage.transitions);
-    let in_stage = ways.flat_map(|way| match &way.trigger {
-        Trigger::Any(kinds) => &kinds[..],
-        _ => &[],
-    });
+    let in_stage =
+        stage.into_iter().flat_map(|stage| &stage.transitions).flat_map(|way| match &way.trigger {
+            Trigger::Any(kinds) => &kinds[..],
+            _ => &[],
+        });
     let exits = version.exit.iter().flat_map(|exit| &exit.on);
     in_stage.chain(exits).collect()
 }
@@ -64,11 +64,12 @@ fn awaited<'a>(version: &'a Compiled, stage: Option<&'a Stage>) -> BTreeSet<&'a 
 fn tested(version: &Compiled) -> BTreeSet<&str> {
     let ways = version.stages.iter().flat_map(|stage| &stage.transitions);
     let exits = version.exit.iter().flat_map(|exit| &exit.when);
-    let conditions = ways.flat_map(|way| &way.when).chain(exits);
-    let paths = conditions.flat_map(|when| when.builtins());
-    let names = paths.filter_map(|path| match path.0.as_slice() {
-        [root, name, ..] if root == "action" => Some(name.as_str()),
-        _ => None,
-    });
+    let names =
+        ways.flat_map(|way| &way.when).chain(exits).flat_map(|when| when.builtins()).filter_map(
+            |path| match path.0.as_slice() {
+                [root, name, ..] if root == "action" => Some(name.as_str()),
+                _ => None,
+            },
+        );
     names.collect()
 }

@@ -14,8 +14,7 @@ pub(crate) fn is_key(key: &str) -> bool {
 }
 
 pub(crate) fn pin(time: Time, kept: Option<Time>) -> Vec<RecentSignal> {
-    let times = std::iter::once(time).chain(kept).zip(0..);
-    times.map(|(at, step)| RecentSignal { step, at }).collect()
+    std::iter::once(time).chain(kept).zip(0..).map(|(at, step)| RecentSignal { step, at }).collect()
 }
 
 /// Whether an entry of [`Execution::patterns`] belongs to a journey deadline, and therefore outlives the visit.
@@ -39,8 +38,9 @@ pub(crate) fn is_kept(state: &Execution, place: &str) -> bool {
 
 /// The time from which the rounds of the repeat at `place` are counted.
 pub(crate) fn rhythm_start(state: &Execution, place: &str) -> Time {
-    let pinned = of(state, place).and_then(<[RecentSignal]>::first);
-    pinned.map_or(state.visit.began.at, |start| start.at)
+    of(state, place)
+        .and_then(<[RecentSignal]>::first)
+        .map_or(state.visit.began.at, |start| start.at)
 }
 
 fn of<'a>(state: &'a Execution, place: &str) -> Option<&'a [RecentSignal]> {

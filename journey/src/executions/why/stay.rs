@@ -46,10 +46,13 @@ impl Asking<'_> {
 
 /// Describes the timer of a reminder.
 pub(super) fn reminds(stage: Option<&Stage>, timer: &Timer) -> String {
-    let mut reminders = stage.into_iter().flat_map(|stage| &stage.reminders);
-    let round = reminders.find(|r| r.place == timer.place).and_then(|r| {
-        let lead = r.leads.get((timer.round as usize).checked_sub(1)?)?;
-        Some(format!(", {} before `{}`", lead.source, r.before.source))
-    });
+    let round = stage
+        .into_iter()
+        .flat_map(|stage| &stage.reminders)
+        .find(|r| r.place == timer.place)
+        .and_then(|r| {
+            let lead = r.leads.get((timer.round as usize).checked_sub(1)?)?;
+            Some(format!(", {} before `{}`", lead.source, r.before.source))
+        });
     format!("sends a reminder{}", round.unwrap_or_default())
 }

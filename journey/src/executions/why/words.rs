@@ -121,8 +121,7 @@ pub(super) fn words(
         let _ = match &part.state {
             Holds::Yes => write!(text, "`{}` (holds)", part.source),
             Holds::No => {
-                let why = part.note.as_ref().map(|note| format!(": {note}"));
-                let why = why.unwrap_or_default();
+                let why = part.note.as_ref().map(|note| format!(": {note}")).unwrap_or_default();
                 write!(text, "`{}` (does not hold{why})", part.source)
             }
             Holds::Unknown { missing } => {

@@ -49,8 +49,8 @@ impl Part {
     }
 
     pub(super) fn all(&self) -> String {
-        let texts = self.fields.iter().map(|f| f.text.as_str());
-        let texts: Vec<&str> = texts.filter(|t| !t.is_empty()).collect();
+        let texts: Vec<&str> =
+            self.fields.iter().map(|f| f.text.as_str()).filter(|t| !t.is_empty()).collect();
         texts.join(", ")
     }
 
@@ -113,8 +113,9 @@ pub(super) fn journey(journey: &Compiled) -> Vec<Vec<Part>> {
 pub(super) fn stage(journey: &Compiled, stage: &Stage) -> Vec<Vec<Part>> {
     let place = crate::place::Part::Whole.of(&*stage.name).to_string();
     let own = |title: &str, text: Option<String>| {
-        let part = text.map(|text| Part::new(&place, title, vec![plain(text)]));
-        part.into_iter().collect::<Vec<Part>>()
+        text.map(|text| Part::new(&place, title, vec![plain(text)]))
+            .into_iter()
+            .collect::<Vec<Part>>()
     };
     let repeats = stage.repeats.iter().enumerate().map(|(n, repeat)| {
         let most = repeat.at_most.map(|n| format!("at most {n} times"));
@@ -211,8 +212,10 @@ pub(super) fn group_ways<'a>(journey: &'a Compiled, stage: &Stage) -> Vec<(&'a s
 /// Deadlines, each with the stage that it leads to.
 pub(super) fn deadline_ways<'a>(journey: &'a Compiled, list: &[Deadline]) -> Vec<(&'a str, Part)> {
     let to = |d: &Deadline| d.to.and_then(|to| journey.stages.get(to));
-    let to = list.iter().map(|d| to(d).map_or("", |s| s.name.as_str()));
-    to.zip(deadlines(journey, list)).collect()
+    list.iter()
+        .map(|d| to(d).map_or("", |s| s.name.as_str()))
+        .zip(deadlines(journey, list))
+        .collect()
 }
 
 fn transition(journey: &Compiled, number: usize, way: &Transition) -> Part {
@@ -230,9 +233,8 @@ fn transition(journey: &Compiled, number: usize, way: &Transition) -> Part {
         },
         (_, text) => plain(text),
     };
-    let keeps = way.keep.iter();
     let keeps: Vec<String> =
-        keeps.map(|(name, value)| format!("{name} from {}", code(value))).collect();
+        way.keep.iter().map(|(name, value)| format!("{name} from {}", code(value))).collect();
     let fields = vec![
         plain(
             to.map_or_else(|| "staying in the stage".to_owned(), |to| format!("to `{}`", to.name)),

@@ -50,8 +50,7 @@ impl Builder<'_> {
         }
         let zone = rule.zone.as_ref().and_then(|zone| self.date_zone(zone));
         let source = written.text.trim();
-        let same_date = earlier.iter().filter(|r| r.date.source.trim() == source);
-        let number = same_date.count().to_string();
+        let number = earlier.iter().filter(|r| r.date.source.trim() == source).count().to_string();
         let key = hash_of(&[journey, source, &number]) as u32;
         let made = DateRule {
             key,

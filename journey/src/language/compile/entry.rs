@@ -27,8 +27,9 @@ impl Builder<'_> {
         let rules = listed(journey.entry.as_ref());
         self.at_most(rules.len(), MAX_LISTED, "entry rules", &journey.place);
         let mut earlier = Earlier::default();
-        let numbered = rules.iter().enumerate();
-        let entries: Vec<_> = numbered
+        let entries: Vec<_> = rules
+            .iter()
+            .enumerate()
             .map(|(number, rule)| {
                 self.entry_rule(&journey.journey.text, number, rule, &mut earlier)
             })

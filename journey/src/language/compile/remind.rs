@@ -99,9 +99,12 @@ impl Builder<'_> {
     /// Splits `1d12h` into one calendar day and twelve hours.
     fn short_lead(&mut self, text: &Prose) -> Option<Lead> {
         let total = self.exact(text)?;
-        let whole_days = text.text.rfind(['d', 'w']).map(|end| &text.text[..=end]);
-        let whole_days = whole_days.and_then(|days| wait::exact(days).ok());
-        let days = whole_days.map_or(0, |span| span.0.max(0) / DAY.0);
+        let days = text
+            .text
+            .rfind(['d', 'w'])
+            .map(|end| &text.text[..=end])
+            .and_then(|days| wait::exact(days).ok())
+            .map_or(0, |span| span.0.max(0) / DAY.0);
         Some(Lead {
             source: text.text.clone(),
             calendar: jiff::Span::new().days(days),

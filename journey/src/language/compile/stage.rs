@@ -88,8 +88,10 @@ impl Builder<'_> {
                 let every = self.rhythm(&repeat.every);
                 let actions = self.actions(place, Some(&repeat.actions));
                 let when = self.test(repeat.when.as_ref());
-                let texts = actions.iter().flatten().flat_map(crate::lint::templates);
-                let reads_round = texts
+                let reads_round = actions
+                    .iter()
+                    .flatten()
+                    .flat_map(crate::lint::templates)
                     .flat_map(|text| text.expressions())
                     .any(|e| e.names_alone().contains(ROUND));
                 if reads_round || repeat.when.is_some() {

@@ -197,11 +197,14 @@ impl Builder<'_> {
 
     fn mentioned(&mut self, expression: &Expression, place: &Location) {
         if self.known.seen.is_some() {
-            let paths = expression.mentions().iter().chain(expression.builtins());
-            let paths = paths.map(|path| (path.clone(), place.clone()));
+            let paths = expression
+                .mentions()
+                .iter()
+                .chain(expression.builtins())
+                .map(|path| (path.clone(), place.clone()));
             self.texts.uses.paths.extend(paths);
-            let numbers = expression.compared_with_numbers().into_iter();
-            let numbers = numbers.map(|path| (path, place.clone()));
+            let numbers =
+                expression.compared_with_numbers().into_iter().map(|path| (path, place.clone()));
             self.texts.uses.numbers.extend(numbers);
         }
         self.texts.facts.extend(expression.mentions().iter().cloned());

@@ -31,8 +31,7 @@ impl Builder<'_> {
             }
             Span::Calendar(calendar) => {
                 let before = self.problems.count();
-                let weekdays = calendar.weekdays.as_ref();
-                let weekdays = weekdays.filter(|_| calendar.business.is_none());
+                let weekdays = calendar.weekdays.as_ref().filter(|_| calendar.business.is_none());
                 let local = self.local(calendar.zone.as_ref(), weekdays, &calendar.place);
                 let kind = self.calendar(calendar, &local)?;
                 (self.problems.count() == before).then(|| Wait {

@@ -254,8 +254,10 @@ impl Read for Action {
         };
         let [(key, body)] = entries else {
             if let Some((awaits, _)) = entries.iter().find(|(key, _)| key.name == "await") {
-                let kind = entries.iter().find(|(key, _)| key.name != "await");
-                let kind = kind.map_or("webhook", |(key, _)| key.name.as_str());
+                let kind = entries
+                    .iter()
+                    .find(|(key, _)| key.name != "await")
+                    .map_or("webhook", |(key, _)| key.name.as_str());
                 problems.error_with_help(
                     &key_place(awaits, path),
                     "`await` belongs inside the action's map, not beside it",

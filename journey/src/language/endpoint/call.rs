@@ -52,8 +52,7 @@ pub(super) fn is_blank(value: &Value) -> bool {
 
 impl Operation {
     pub(super) fn input(&self, name: &str) -> Result<&Input, String> {
-        let found = self.inputs.iter().find(|input| input.name == name);
-        found.ok_or_else(|| {
+        self.inputs.iter().find(|input| input.name == name).ok_or_else(|| {
             let known = self.inputs.iter().map(|input| input.name.as_str());
             format!(
                 "the operation `{}` has no input `{}`; {}",
@@ -135,8 +134,7 @@ impl Definition {
 
 impl Call<'_> {
     pub(super) fn bindings(&self) -> Vec<(&str, &Value)> {
-        let inputs = self.inputs.iter();
-        inputs.map(|(name, value)| (name.as_str(), value)).collect()
+        self.inputs.iter().map(|(name, value)| (name.as_str(), value)).collect()
     }
 
     /// The recipient's address, if the operation sends a message to a customer.
@@ -156,8 +154,12 @@ pub fn record_of(definition: Option<&Definition>, action: &Action) -> Option<Vec
         if let Some(operation) = call.operation.filter(|op| !op.order_by.is_empty()) {
             let bindings = call.bindings();
             let values = Values { bindings: &bindings };
-            let keys = operation.order_by.iter().map(|key| values.eval(key));
-            return keys.map(|key| Some(key.ok()?.unwrap_or(Value::Null).to_text())).collect();
+            return operation
+                .order_by
+                .iter()
+                .map(|key| values.eval(key))
+                .map(|key| Some(key.ok()?.unwrap_or(Value::Null).to_text()))
+                .collect();
         }
     }
     let needs_id = match action.kind {

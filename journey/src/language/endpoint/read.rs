@@ -317,8 +317,8 @@ fn operation(name: &str, node: &Node, auth: Option<&Auth>) -> Result<Operation, 
     let declared: Vec<&str> = inputs.iter().map(|input| input.name.as_str()).collect();
     let names = [&declared[..], &[IDEMPOTENCY_KEY][..]].concat();
 
-    let method = fields.text("method")?;
-    let method = method.map_or_else(|| "POST".to_owned(), |m| m.to_ascii_uppercase());
+    let method =
+        fields.text("method")?.map_or_else(|| "POST".to_owned(), |m| m.to_ascii_uppercase());
     if !METHODS.contains(&method.as_str()) {
         return Err(at(node, format!("`method` must be one of {}", METHODS.join(", "))));
     }
@@ -361,8 +361,7 @@ fn operation(name: &str, node: &Node, auth: Option<&Auth>) -> Result<Operation, 
         None => Text::read("", &names)?,
     };
     let is_in_path = |name: &str| {
-        let mut pieces = path.pieces.iter();
-        pieces.any(|piece| matches!(piece, Piece::Value(value) if value.source == name))
+        path.pieces.iter().any(|piece| matches!(piece, Piece::Value(value) if value.source == name))
     };
     if let Some(Input { name, .. }) =
         inputs.iter().find(|one| one.slashes && !is_in_path(&one.name))

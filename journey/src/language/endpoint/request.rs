@@ -95,8 +95,8 @@ fn path(operation: &Operation, values: &Values<'_>) -> Result<String, String> {
                         short(&value)
                     ));
                 }
-                let mut inputs = operation.inputs.iter();
-                let keeps_slashes = inputs.any(|one| one.slashes && one.name == expression.source);
+                let keeps_slashes =
+                    operation.inputs.iter().any(|one| one.slashes && one.name == expression.source);
                 // Some servers ignore what follows a semicolon in a segment, and some decode a path twice.
                 if keeps_slashes && value.contains([';', '%']) {
                     return Err(format!(

@@ -32,8 +32,9 @@ pub enum Verdict {
 
 impl Call<'_> {
     fn rule(&self, pick: impl Fn(&Rules) -> &Option<Expression>) -> Option<&Expression> {
-        let own = self.operation.and_then(|op| pick(&op.rules).as_ref());
-        own.or(pick(&self.definition.rules).as_ref())
+        self.operation
+            .and_then(|op| pick(&op.rules).as_ref())
+            .or(pick(&self.definition.rules).as_ref())
     }
 
     /// Whether a rule decides success, rather than the status alone.
@@ -77,16 +78,19 @@ impl Call<'_> {
         let is_success = (200..300).contains(&response.status);
 
         // A rule can accept a 4xx response, such as "already exists", but only if it looks at the status.
-        let done = self.rule(|rules| &rules.done);
-        let done = done.filter(|rule| is_success || rule.roots().contains("status"));
+        let done = self
+            .rule(|rules| &rules.done)
+            .filter(|rule| is_success || rule.roots().contains("status"));
         if done.map_or(is_success, |rule| eval(rule) == Ok(Value::Bool(true))) {
             return Verdict::Done(match self.rule(|rules| &rules.result) {
                 None => Ok(response.body.clone()),
                 Some(rule) => eval(rule).map_err(|miss| unusable(rule, miss)),
             });
         }
-        let explained = self.rule(|rules| &rules.error).and_then(|rule| eval(rule).ok());
-        let explained = explained.filter(|value| *value != Value::Null);
+        let explained = self
+            .rule(|rules| &rules.error)
+            .and_then(|rule| eval(rule).ok())
+            .filter(|value| *value != Value::Null);
         let mut why = explained.as_ref().unwrap_or(&response.body).to_text();
         if let (Some(rule), true, None) = (done, is_success, &explained) {
             why = format!("`{}` is not true for the response {why}", short(&rule.source));

@@ -61,8 +61,8 @@ pub(super) fn rewrite_arguments<'a>(
             continue;
         };
         let start = source.len() - inside.len();
-        let literals = arguments.into_iter().enumerate();
-        let literals = literals.map(|(place, argument)| rewrite(place, argument));
+        let literals =
+            arguments.into_iter().enumerate().map(|(place, argument)| rewrite(place, argument));
         quoted.push_str(&source[copied..start]);
         quoted.push_str(&literals.collect::<Vec<_>>().join(","));
         (copied, at) = (start + length, start + length);

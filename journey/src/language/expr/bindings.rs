@@ -77,8 +77,8 @@ impl Expression {
 
     /// The top-level names that the expression reads, such as `body` in `body.id`.
     pub fn roots(&self) -> BTreeSet<&str> {
-        let paths = self.found.facts.iter().chain(&self.found.builtins);
-        let roots = paths.filter_map(|path| path.0.first());
+        let roots =
+            self.found.facts.iter().chain(&self.found.builtins).filter_map(|path| path.0.first());
         let happened = (!self.found.happened.is_empty()).then_some("happened");
         let roots = roots.chain(&self.found.roots_alone).map(String::as_str);
         let audiences = (!self.found.audiences.is_empty()).then_some("in_audience");

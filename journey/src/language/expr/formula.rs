@@ -32,8 +32,8 @@ impl Formula {
             return Err(refused(ONLY_ARITHMETIC));
         }
         let mut names = Vec::new();
-        let root = Part::new(&Expression::parse(source)?.node, &mut names);
-        let root = root.ok_or_else(|| refused(ONLY_ARITHMETIC))?;
+        let root = Part::new(&Expression::parse(source)?.node, &mut names)
+            .ok_or_else(|| refused(ONLY_ARITHMETIC))?;
         Ok(Formula { names, root })
     }
 

@@ -121,8 +121,10 @@ fn customer<'a>(scope: &Scope<'a>, fields: &[String]) -> Option<Cow<'a, Value>> 
     let id = || Value::String(origin.map_or(&customer.key, |o| &o.key).value.clone());
     let Some((name, rest)) = fields.split_first() else {
         let identifiers = customer.identifiers.iter().map(|i| &i.name);
-        let names = customer.attributes.keys().chain(identifiers);
-        let mut all: BTreeMap<String, Value> = names
+        let mut all: BTreeMap<String, Value> = customer
+            .attributes
+            .keys()
+            .chain(identifiers)
             .filter_map(|name| Some((name.clone(), customer.field(name)?.into_owned())))
             .collect();
         all.insert("id".to_owned(), id());

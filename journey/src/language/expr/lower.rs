@@ -283,8 +283,10 @@ impl Lowering {
         }
         let decoder = self.decoders.iter().find(|decoder| decoder.name == name);
         self.found.decodes |= decoder.is_some();
-        let decoder = decoder.map(|decoder| (Function::Decode(decoder), 1, 1));
-        let Some((function, least, most)) = decoder.or_else(|| functions::find(name)) else {
+        let Some((function, least, most)) = decoder
+            .map(|decoder| (Function::Decode(decoder), 1, 1))
+            .or_else(|| functions::find(name))
+        else {
             let near = functions::nearest(name)
                 .map(|n| format!("; did you mean `{n}`?"))
                 .unwrap_or_default();

@@ -129,8 +129,7 @@ fn translate_escape(rest: &mut &str, in_class: bool, out: &mut String) {
     match escape {
         'b' | 'B' if !in_class => {
             let named = ["{start}", "{end}", "{start-half}", "{end-half}"];
-            let name = named.into_iter().find(|name| rest.starts_with(name));
-            let name = name.unwrap_or_default();
+            let name = named.into_iter().find(|name| rest.starts_with(name)).unwrap_or_default();
             *rest = &rest[name.len()..];
             out.extend(["(?-u:\\", if escape == 'b' { "b" } else { "B" }, name, ")"]);
         }
@@ -148,8 +147,7 @@ fn translate_escape(rest: &mut &str, in_class: bool, out: &mut String) {
 }
 
 fn starts_with_class(text: &str) -> bool {
-    let escape = text.strip_prefix('\\').and_then(|rest| rest.chars().next());
-    escape.and_then(ascii_class).is_some()
+    text.strip_prefix('\\').and_then(|rest| rest.chars().next()).and_then(ascii_class).is_some()
 }
 
 fn take_char(text: &mut &str) -> Option<char> {

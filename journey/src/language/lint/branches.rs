@@ -46,8 +46,7 @@ fn needed_value(compiled: &Compiled, stage: &Stage) -> Option<String> {
         let common = needed.get_or_insert_with(|| missing.clone());
         common.retain(|path| missing.contains(path));
     }
-    let mut needed = needed?.into_iter();
-    needed.find(|path| path.starts_with("customer."))
+    needed?.into_iter().find(|path| path.starts_with("customer."))
 }
 
 /// Whether a transition waits for a signal or a delay in a stage that `otherwise` always leaves on arrival.

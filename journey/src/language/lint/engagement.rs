@@ -53,6 +53,7 @@ pub(super) fn lint(definition: &definition::Journey, compiled: &Compiled, proble
 }
 
 fn names_email(test: &Expression) -> bool {
-    let mut paths = test.builtins().iter();
-    paths.any(|path| FIELDS.iter().any(|field| path.0 == ["signal", "data", *field]))
+    test.builtins()
+        .iter()
+        .any(|path| FIELDS.iter().any(|field| path.0 == ["signal", "data", *field]))
 }

@@ -150,9 +150,11 @@ fn loops(definition: &definition::Journey, compiled: &Compiled, problems: &mut P
             if !leads_to(&ways, way.to, number, false) {
                 continue;
             }
-            let place =
-                definition.stages[number].transitions.as_ref().map(|list| &list[transition].place);
-            let place = place.unwrap_or(&definition.stages[number].place);
+            let place = definition.stages[number]
+                .transitions
+                .as_ref()
+                .map(|list| &list[transition].place)
+                .unwrap_or(&definition.stages[number].place);
             let target = &compiled.stages[way.to].name;
             if way.certain && leads_to(&ways, way.to, number, true) {
                 problems.error_with_help(

@@ -34,13 +34,17 @@ pub(crate) fn lint(uses: &Uses, compiled: &Compiled, seen: &Seen, problems: &mut
         return;
     }
     let lint = Lint::new(uses, compiled, seen);
-    let types = uses.types.iter().chain(&uses.happened).filter(|_| has_signals);
-    let types = types.map(|(kind, place)| (lint.signal_type(kind), place));
+    let types = uses
+        .types
+        .iter()
+        .chain(&uses.happened)
+        .filter(|_| has_signals)
+        .map(|(kind, place)| (lint.signal_type(kind), place));
     let paths = uses
         .paths
         .iter()
-        .filter(|(path, _)| has_signals || path.0.first().is_some_and(|root| root == "customer"));
-    let paths = paths.map(|(path, place)| (lint.path(path, place), place));
+        .filter(|(path, _)| has_signals || path.0.first().is_some_and(|root| root == "customer"))
+        .map(|(path, place)| (lint.path(path, place), place));
     let mut reported = BTreeSet::new();
     for (finding, place) in types.chain(paths) {
         let Some(Finding { message, similar }) = finding else {
@@ -146,8 +150,7 @@ impl<'a> Lint<'a> {
         {
             return None;
         }
-        let others = self.seen.types.keys();
-        let others = others.filter(|other| !self.compiled.listens.contains(*other));
+        let others = self.seen.types.keys().filter(|other| !self.compiled.listens.contains(*other));
         Some(Finding {
             message: format!("no signal of type `{kind}` has been received"),
             similar: similar(kind, others).cloned(),
@@ -172,8 +175,7 @@ impl<'a> Lint<'a> {
             let rest = rule.and_then(|rule| place.path.strip_prefix(rule));
             rest.is_some_and(|rest| rest.starts_with('.'))
         };
-        let kinds = self.uses.types.iter().filter(in_same_rule);
-        kinds.map(|(kind, _)| kind.as_str()).collect()
+        self.uses.types.iter().filter(in_same_rule).map(|(kind, _)| kind.as_str()).collect()
     }
 
     fn is_text(&self, path: &FactPath, place: &Location) -> bool {
@@ -209,8 +211,7 @@ impl<'a> Lint<'a> {
             }
             self.seen.types.values().collect()
         } else {
-            let fields = kinds.iter().map(|kind| self.seen.types.get(*kind));
-            fields.collect::<Option<_>>()?
+            kinds.iter().map(|kind| self.seen.types.get(*kind)).collect::<Option<_>>()?
         };
         let (missing, similar) = missing(path, &fields)?;
         let signal = match Vec::from_iter(kinds)[..] {

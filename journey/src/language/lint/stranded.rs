@@ -59,8 +59,7 @@ fn is_left_in_time(stage: &Stage) -> bool {
 fn leads_out(compiled: &Compiled, stage: &Stage, kind: &String) -> bool {
     let is_of_its_object = |when: &Expression| {
         let object = kind.rsplit_once('.').map_or("", |(object, _)| object);
-        let mut facts = when.mentions().iter();
-        facts.any(|fact| fact.to_string().starts_with(&format!("{object}.")))
+        when.mentions().iter().any(|fact| fact.to_string().starts_with(&format!("{object}.")))
     };
     let reacts = |way: &Transition| match &way.trigger {
         Trigger::Any(kinds) | Trigger::All { kinds, .. } | Trigger::Sequence { kinds, .. } => {

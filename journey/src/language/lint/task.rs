@@ -24,13 +24,21 @@ pub(super) fn lint(definition: &definition::Journey, compiled: &Compiled, proble
             _ => *known = None,
         }
     }
-    let stages = definition.stages.iter().zip(&compiled.stages);
-    let transitions = stages.flat_map(|(written, stage)| {
-        let written = written.transitions.iter().flatten().map(|t| &t.when);
-        written.zip(stage.transitions.iter().map(|t| &t.when))
-    });
-    let exits = definition.exit.iter().flatten().map(|exit| &exit.when);
-    let exits = exits.zip(compiled.exit.iter().map(|exit| &exit.when));
+    let transitions =
+        definition.stages.iter().zip(&compiled.stages).flat_map(|(written, stage)| {
+            written
+                .transitions
+                .iter()
+                .flatten()
+                .map(|t| &t.when)
+                .zip(stage.transitions.iter().map(|t| &t.when))
+        });
+    let exits = definition
+        .exit
+        .iter()
+        .flatten()
+        .map(|exit| &exit.when)
+        .zip(compiled.exit.iter().map(|exit| &exit.when));
     for (written, when) in transitions.chain(exits) {
         let (Some(written), Some(when)) = (written, when) else {
             continue;

@@ -158,8 +158,7 @@ fn next_token(html: &str) -> Token<'_> {
     if starts_markup(html) {
         return Token::Tag(Tag::read(html));
     }
-    let mut brackets = html.match_indices('<').map(|(at, _)| at);
-    let end = brackets.find(|at| starts_markup(&html[*at..]));
+    let end = html.match_indices('<').map(|(at, _)| at).find(|at| starts_markup(&html[*at..]));
     Token::Text(&html[..end.unwrap_or(html.len())])
 }
 
@@ -173,8 +172,7 @@ fn starts_markup(html: &str) -> bool {
 
 /// The position of an element's end tag, or the end of the input.
 fn end_tag(html: &str, element: &str) -> usize {
-    let mut candidates = html.match_indices("</").map(|(at, _)| at);
-    let found = candidates.find(|at| {
+    let found = html.match_indices("</").map(|(at, _)| at).find(|at| {
         let name = html.get(at + 2..at + 2 + element.len());
         name.is_some_and(|name| name.eq_ignore_ascii_case(element))
     });

@@ -38,10 +38,10 @@ impl Template {
     /// The template is invalid, or calls `happened` or `in_audience`. Customer records track only
     /// the signal types that journeys use, so `happened` would wrongly be false for other types.
     pub fn parse_with(source: &str, syntax: Syntax, slots: &[&str]) -> Result<Template, Refused> {
-        let read = crate::compile::on_large_stack(|| Template::read(source, syntax, slots));
-        let read = read.ok_or_else(|| {
-            unplaced("could not be parsed because of a bug in Sojourn; please report it")
-        })??;
+        let read = crate::compile::on_large_stack(|| Template::read(source, syntax, slots))
+            .ok_or_else(|| {
+                unplaced("could not be parsed because of a bug in Sojourn; please report it")
+            })??;
         let asks_record = |e: &&Expression| !e.happened().is_empty() || !e.audiences().is_empty();
         if let Some(call) = read.expressions().find(asks_record) {
             let name = if call.happened().is_empty() { "in_audience" } else { "happened" };
@@ -164,10 +164,10 @@ struct Span<'s> {
 fn spans(source: &str) -> impl Iterator<Item = Span<'_>> {
     let span = |at: usize| {
         let rest = &source[at..];
-        let closed = rest
+        let (text, braces) = rest
             .split_once("{{")
-            .and_then(|(text, inner)| Some((text, Some(&inner[..closing(inner)?]))));
-        let (text, braces) = closed.unwrap_or((rest, None));
+            .and_then(|(text, inner)| Some((text, Some(&inner[..closing(inner)?]))))
+            .unwrap_or((rest, None));
         Span { at, text, braces }
     };
     std::iter::successors(Some(span(0)), move |last| {

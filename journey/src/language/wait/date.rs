@@ -34,8 +34,8 @@ impl Transition {
         if is_blank(&value) {
             return Err(Miss::Unknown(Vec::new()));
         }
-        let time = base.rules(scope).time(&value, zone);
-        let time = time.map_err(|why| Miss::Error(why.explain(&value)))?;
+        let time =
+            base.rules(scope).time(&value, zone).map_err(|why| Miss::Error(why.explain(&value)))?;
         match options.filter(|options| options.local.weekdays.is_some()) {
             Some(options) => options.local.on_weekday(local(time, zone)?, None, zone),
             None => Ok(time),

@@ -23,8 +23,7 @@ pub fn field_of(source: &str) -> Option<&str> {
 /// Finds a field in parsed data.
 pub(super) fn find<'a>(data: &'a BTreeMap<String, Value>, field: &str) -> Option<&'a Value> {
     data.get(field).or_else(|| {
-        let mut dots = field.match_indices('.').rev();
-        dots.find_map(|(at, _)| match data.get(&field[..at])? {
+        field.match_indices('.').rev().find_map(|(at, _)| match data.get(&field[..at])? {
             Value::Map(inner) => find(inner, &field[at + 1..]),
             _ => None,
         })

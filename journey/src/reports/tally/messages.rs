@@ -202,8 +202,9 @@ impl<D: Distribution> Tally<D> {
                 continue;
             };
             // After a migration, the action's place still refers to the version that created it.
-            let earlier = before.filter(|execution| *number < execution.next);
-            let version = earlier.map_or(standing.version, |e| e.version_of(action));
+            let version = before
+                .filter(|execution| *number < execution.next)
+                .map_or(standing.version, |e| e.version_of(action));
             let journey = self.of(workspace, standing.journey, version);
             let counts = journey.messages.entry(action.place.clone()).or_default();
             if let EventKind::Settled { outcome, attempt, .. } = &event.what {
@@ -221,8 +222,7 @@ impl<D: Distribution> Tally<D> {
 
     pub fn count_engagement(&mut self, workspace: &str, engagement: &Engagement) {
         let journey = self.of(workspace, &engagement.journey, engagement.version);
-        let counts = journey.messages.entry(engagement.place.clone());
-        let counts = counts.or_default();
+        let counts = journey.messages.entry(engagement.place.clone()).or_default();
         counts.opened += u64::from(engagement.opened);
         counts.clicked += u64::from(engagement.clicked);
         counts.opted_out += u64::from(engagement.opted_out);
@@ -245,8 +245,11 @@ pub(super) fn action_numbered<'a>(
     events: &'a [Event],
 ) -> Option<&'a Action> {
     let earlier = before.into_iter().flat_map(|execution| {
-        let owed = execution.owed.iter().map(|o| (o.number, &o.action));
-        owed.chain(execution.failed.iter().map(|f| (f.number, &f.action)))
+        execution
+            .owed
+            .iter()
+            .map(|o| (o.number, &o.action))
+            .chain(execution.failed.iter().map(|f| (f.number, &f.action)))
     });
     let created = events.iter().filter_map(|event| match &event.what {
         EventKind::Action(action) | EventKind::Unrendered { action, .. } => {
@@ -254,6 +257,5 @@ pub(super) fn action_numbered<'a>(
         }
         _ => None,
     });
-    let mut all = earlier.chain(created);
-    all.find_map(|(found, action)| (found == number).then_some(action))
+    earlier.chain(created).find_map(|(found, action)| (found == number).then_some(action))
 }

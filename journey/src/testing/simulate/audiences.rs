@@ -73,8 +73,11 @@ impl Simulation<'_> {
         let Some(customer) = self.customer(self.key_of(customer)) else {
             return Vec::new();
         };
-        let all = self.audiences().all().iter().map(|saved| &saved.audience);
-        all.filter(|audience| customer.audiences.is_member(audience.key(), self.now()))
+        self.audiences()
+            .all()
+            .iter()
+            .map(|saved| &saved.audience)
+            .filter(|audience| customer.audiences.is_member(audience.key(), self.now()))
             .map(|audience| audience.name.as_str())
             .collect()
     }
@@ -82,12 +85,15 @@ impl Simulation<'_> {
     /// The name of each audience, and the number of its members.
     pub fn member_counts(&self) -> Vec<(String, u64)> {
         let count = |audience: &Audience| {
-            let records = self.customers.values();
-            let keys = records.flat_map(|record| record.customer.audiences.counted_in());
+            let keys =
+                self.customers.values().flat_map(|record| record.customer.audiences.counted_in());
             keys.filter(|key| *key == audience.key()).count() as u64
         };
-        let all = self.audiences().all().iter();
-        all.map(|saved| (saved.audience.name.clone(), count(&saved.audience))).collect()
+        self.audiences()
+            .all()
+            .iter()
+            .map(|saved| (saved.audience.name.clone(), count(&saved.audience)))
+            .collect()
     }
 
     /// The internal signals for audience joins, leaves and date entries so far, in order.

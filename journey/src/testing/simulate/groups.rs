@@ -12,8 +12,10 @@ impl Simulation<'_> {
     /// # Errors
     /// The journey has no such split or group, or the group's share is 0.
     pub fn choose_group(&mut self, journey: &str, split: &str, group: &str) -> Result<(), String> {
-        let found = self.journey(journey).and_then(|journey| journey.split(split));
-        let found = found.ok_or_else(|| format!("the journey has no split `{}`", short(split)))?;
+        let found = self
+            .journey(journey)
+            .and_then(|journey| journey.split(split))
+            .ok_or_else(|| format!("the journey has no split `{}`", short(split)))?;
         let open: Vec<&str> = found.open_groups().map(|g| g.name.as_str()).collect();
         if !open.contains(&group) {
             return Err(format!(

@@ -130,8 +130,8 @@ impl Journeys {
         }
         let live = self.by_name.values().filter_map(|versions| versions.last());
         let dated = live.filter(|live| live.has_date_entries()).map(|live| {
-            let published = self.published.get(&live.name).copied();
-            let (position, at) = published.unwrap_or((1, Time::default()));
+            let (position, at) =
+                self.published.get(&live.name).copied().unwrap_or((1, Time::default()));
             (live.clone(), position, at)
         });
         self.audiences = Audiences::new(all, DateEntries::new(dated.collect()), None);

@@ -29,8 +29,7 @@ impl Simulation<'_> {
     /// # Errors
     /// A server would refuse the signal, because every listed identifier is junk.
     pub fn key_for(&self, sent: &[Identifier]) -> Result<Option<Identifier>, String> {
-        let route = self.identity().map(|settings| settings.route(sent));
-        let route = route.transpose()?.flatten();
+        let route = self.identity().map(|settings| settings.route(sent)).transpose()?.flatten();
         let start = route.as_ref().map_or(sent, |route| &route.identifiers).first();
         Ok(start.map(|start| self.key_of(start).clone()))
     }
@@ -41,8 +40,9 @@ impl Simulation<'_> {
     /// They cannot be linked, or belong to different people.
     pub fn link(&mut self, identifiers: &[Identifier]) -> Result<(), String> {
         let route = self.settings()?.route(identifiers)?;
-        let route = route.filter(|route| route.identifiers.len() > 1);
-        let route = route.ok_or("expected two linked identifiers with different names")?;
+        let route = route
+            .filter(|route| route.identifiers.len() > 1)
+            .ok_or("expected two linked identifiers with different names")?;
         self.reach(None);
         let (_, conflicts) = self.link_route(&route, None);
         self.deliver();
@@ -178,8 +178,10 @@ impl Simulation<'_> {
     }
 
     fn record(&self, key: &Identifier) -> Arc<Customer> {
-        let known = self.customers.get(key).map(|known| known.customer.clone());
-        known.unwrap_or_else(|| Arc::new(Customer::new(key.clone())))
+        self.customers
+            .get(key)
+            .map(|known| known.customer.clone())
+            .unwrap_or_else(|| Arc::new(Customer::new(key.clone())))
     }
 
     fn join(
@@ -206,8 +208,12 @@ impl Simulation<'_> {
         self.schedule(from);
         self.pointers.insert(from.clone(), into.clone());
 
-        let both = self.unsettled(into).iter().chain(&moving);
-        let positions: Vec<Position> = both.map(|e| Position::of(&self.workspace, e)).collect();
+        let positions: Vec<Position> = self
+            .unsettled(into)
+            .iter()
+            .chain(&moving)
+            .map(|e| Position::of(&self.workspace, e))
+            .collect();
         let occurred = signal.map(|signal| signal.time.map_or(at, |time| time.min(at)));
         let link = Link {
             identifier: from.clone(),

@@ -64,8 +64,8 @@ impl Outbox {
     }
 
     fn judge(&self, customer: &Customer, channel: &str, position: Position, now: Time) -> Verdict {
-        let sent = customer.owned().filter_map(|key| self.sent.get(key));
-        let sent: Vec<(String, Time)> = sent.flatten().cloned().collect();
+        let sent: Vec<(String, Time)> =
+            customer.owned().filter_map(|key| self.sent.get(key)).flatten().cloned().collect();
         let zone = reading::customer_zone(customer);
         self.policy.judge(channel, &sent, position, now, zone.as_ref())
     }

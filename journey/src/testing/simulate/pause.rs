@@ -51,8 +51,7 @@ impl Simulation<'_> {
     }
 
     pub(super) fn is_catching_up(&self, key: &Key) -> bool {
-        let found = self.customer(&key.customer).zip(self.execution(key));
-        found.is_some_and(|(customer, run)| {
+        self.customer(&key.customer).zip(self.execution(key)).is_some_and(|(customer, run)| {
             is_catching_up(&self.journeys, customer, run, self.unsettled(&key.customer))
         })
     }

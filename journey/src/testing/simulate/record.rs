@@ -45,8 +45,10 @@ impl Simulation<'_> {
         customer: &'a Customer,
     ) -> impl Iterator<Item = &'a SimulatedCustomer> {
         let reads_merged = Feature::WholeHistory.is_available_at(self.level);
-        let keys = customer.owned().filter(move |key| reads_merged || **key == customer.key);
-        keys.filter_map(|key| self.customers.get(key))
+        customer
+            .owned()
+            .filter(move |key| reads_merged || **key == customer.key)
+            .filter_map(|key| self.customers.get(key))
     }
 
     pub(super) fn collect(&self, customer: &Customer, into: &mut impl Collector) {
@@ -87,8 +89,7 @@ impl Simulation<'_> {
 
     /// The record under a key, which is created if necessary.
     pub(super) fn record_mut(&mut self, key: &Identifier) -> &mut SimulatedCustomer {
-        let entry = self.customers.entry(key.clone());
-        entry.or_insert_with(|| SimulatedCustomer {
+        self.customers.entry(key.clone()).or_insert_with(|| SimulatedCustomer {
             customer: Arc::new(Customer::new(key.clone())),
             executions: BTreeMap::new(),
             unsettled: Vec::new(),

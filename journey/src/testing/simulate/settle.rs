@@ -30,8 +30,10 @@ impl Simulation<'_> {
         record.customer = changes.customer;
         Changes::update(&mut record.unsettled, &changes.executions);
         for part in changes.parts.into_iter().filter(|p| !p.events.is_empty()) {
-            let mut all = changes.executions.iter();
-            let Some(after) = all.find(|e| e.is_run(&part.journey, &part.instance, part.run))
+            let Some(after) = changes
+                .executions
+                .iter()
+                .find(|e| e.is_run(&part.journey, &part.instance, part.run))
             else {
                 continue;
             };

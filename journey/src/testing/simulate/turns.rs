@@ -93,8 +93,7 @@ impl Simulation<'_> {
         let mut fetched = Fetched::default();
         let mut activity = None;
         loop {
-            let record = self.customers.get(key);
-            let record = record.filter(|_| !self.pointers.contains_key(key));
+            let record = self.customers.get(key).filter(|_| !self.pointers.contains_key(key));
             let context = Context {
                 workspace: &self.workspace,
                 catalog: &self.journeys,
@@ -155,16 +154,18 @@ impl Simulation<'_> {
         let record = self.customers.get(&customer.key);
         let state = record.and_then(|record| record.executions.get(&key));
         let state = state.filter(|state| state.is_unsettled() || !question.touched);
-        let version = start.as_ref().map(|start| start.version);
-        let version = version.or(state.map(|state| state.version));
+        let version =
+            start.as_ref().map(|start| start.version).or(state.map(|state| state.version));
         // There is no version if `state` was filtered out above: an execution that has ended with
         // nothing pending ignores changes to its customer.
         let Some(compiled) = version.and_then(|v| self.version(&key.journey, v)) else {
             return Ok(());
         };
-        let migration = input.migration().zip(state);
-        let target = migration.map(|(to, state)| self.target(to, &compiled, state, &customer));
-        let target = target.transpose()?;
+        let target = input
+            .migration()
+            .zip(state)
+            .map(|(to, state)| self.target(to, &compiled, state, &customer))
+            .transpose()?;
         let input = (!question.touched).then_some(input);
         let target = target.as_ref();
         let decided = turn::decide(&compiled, state, &customer, input, start, target, moment)?;

@@ -56,12 +56,12 @@ impl Simulation<'_> {
         state: &Execution,
         customer: &Arc<Customer>,
     ) -> Result<MigrationTarget, Refusal> {
-        let compiled = self.version(&state.journey, migration.to);
-        let compiled = compiled.ok_or_else(|| Refusal::new("there is no such version"))?;
+        let compiled = self
+            .version(&state.journey, migration.to)
+            .ok_or_else(|| Refusal::new("there is no such version"))?;
         let mut filled = Filled::default();
         if let Some(mut backfill) = Backfill::new(migration, (old, &compiled), state, customer) {
-            let timelines = self.timelines.as_ref();
-            let timeline = timelines.and_then(|all| all.get(&Key::at_start(state)));
+            let timeline = self.timelines.as_ref().and_then(|all| all.get(&Key::at_start(state)));
             for (cause, events) in timeline.into_iter().flatten() {
                 backfill.record(cause.as_ref(), events);
             }

@@ -28,9 +28,11 @@ pub(super) fn collect<'a>(
 ) -> Result<Vec<Arc<Audience>>, Problem> {
     let needed: BTreeSet<&str> = versions.flat_map(|version| version.audiences()).collect();
     let is_expected = |name: &String| {
-        let steps = file.tests.iter().flat_map(|test| &test.value.steps);
-        let mut lists = steps.filter_map(|step| step.value.expect.as_ref()?.audiences.as_ref());
-        lists.any(|list| list.contains(name))
+        file.tests
+            .iter()
+            .flat_map(|test| &test.value.steps)
+            .filter_map(|step| step.value.expect.as_ref()?.audiences.as_ref())
+            .any(|list| list.contains(name))
     };
     let supplied: Vec<&Arc<Audience>> = match supply {
         Supply::Files(_, all) => all.iter().collect(),

@@ -189,8 +189,8 @@ fn incidents(expect: &Expect, did: &Did, state: Option<&Execution>) -> Vec<Strin
     let Some(part) = &expect.incident else {
         return did.incidents.iter().map(|text| unexpected(text)).collect();
     };
-    let standing = state.and_then(|s| s.incident.as_ref());
-    let standing = standing.map(|i| format!("{}: {}", i.place, i.message));
+    let standing =
+        state.and_then(|s| s.incident.as_ref()).map(|i| format!("{}: {}", i.place, i.message));
     let all = did.incidents.iter().chain(&standing);
     let mut wrong: Vec<String> = did
         .incidents

@@ -42,11 +42,13 @@ impl File {
             return Ok(None);
         };
         let Identity { names, shared, ignore } = &written.value;
-        let ignored = ignore.iter().map(|text| match text.split_once('=') {
-            Some((name, value)) => Identifier::new(name, value),
-            None => Err(format!("{text:?} is not NAME=VALUE")),
-        });
-        let ignored: Result<Vec<Identifier>, String> = ignored.collect();
+        let ignored: Result<Vec<Identifier>, String> = ignore
+            .iter()
+            .map(|text| match text.split_once('=') {
+                Some((name, value)) => Identifier::new(name, value),
+                None => Err(format!("{text:?} is not NAME=VALUE")),
+            })
+            .collect();
         let settings =
             ignored.and_then(|ignored| Settings::new(names.clone(), shared.clone(), ignored));
         let line = written.referenced.line();

@@ -42,8 +42,8 @@ impl TestRun<'_> {
                 found.push(("outcome", outcome.clone().into()));
             }
         }
-        let made = self.simulation.actions()[from..].iter();
-        let made: Vec<Json> = made.map(|m| m.action.kind.word().into()).collect();
+        let made: Vec<Json> =
+            self.simulation.actions()[from..].iter().map(|m| m.action.kind.word().into()).collect();
         found.push(("actions", made.into()));
         found.extend(expected.into_iter().flat_map(|e| self.found_messages(e, did)));
         let waits = self.waited(state);
@@ -110,9 +110,11 @@ fn named<'a>(
     expected: Option<&'a Expect>,
 ) -> (Named<'a, Value>, Named<'a, crate::execution::Fact>, Named<'a, Value>) {
     let key = Key::of(state);
-    let mine = entries.iter().flat_map(|e| &e.parts);
-    let events = mine.filter(|(k, _)| *k == key).flat_map(|(_, e)| e);
-    let mut vars: BTreeSet<&String> = events
+    let mut vars: BTreeSet<&String> = entries
+        .iter()
+        .flat_map(|e| &e.parts)
+        .filter(|(k, _)| *k == key)
+        .flat_map(|(_, e)| e)
         .filter_map(|e| match &e.what {
             EventKind::Variable { name, changed: true, .. } => Some(name),
             _ => None,
@@ -132,8 +134,7 @@ fn of<'a, V>(
     names: impl IntoIterator<Item = &'a String>,
     values: &'a BTreeMap<String, V>,
 ) -> Named<'a, V> {
-    let names = names.into_iter();
-    let known: Vec<_> = names.filter_map(|n| values.get_key_value(n)).collect();
+    let known: Vec<_> = names.into_iter().filter_map(|n| values.get_key_value(n)).collect();
     known.into_iter()
 }
 

@@ -34,8 +34,12 @@ impl TestRun<'_> {
     }
 
     fn lists<'a>(&'a self, expect: &'a Expect, did: &Did) -> impl Iterator<Item = List<'a>> {
-        let messages = self.simulation.messages().iter().skip(did.first_message);
-        let (sent, withdrawn) = messages.partition(|message| message.withdrawn.is_none());
+        let (sent, withdrawn) = self
+            .simulation
+            .messages()
+            .iter()
+            .skip(did.first_message)
+            .partition(|message| message.withdrawn.is_none());
         let lists = [("sent", &expect.sent, sent), ("withdrawn", &expect.withdrawn, withdrawn)];
         (lists.into_iter())
             .filter_map(|(key, expected, found)| Some((key, expected.as_deref()?, found)))
@@ -69,8 +73,9 @@ fn field(action: &Action, name: &str) -> Option<String> {
 
 fn describe(message: &Message) -> String {
     let Message { action, withdrawn, .. } = message;
-    let subject = field(action, "subject").or_else(|| field(action, "template"));
-    let subject = subject.map_or_else(String::new, |text| format!(" {text:?}"));
+    let subject = field(action, "subject")
+        .or_else(|| field(action, "template"))
+        .map_or_else(String::new, |text| format!(" {text:?}"));
     let why = withdrawn.as_ref().map_or_else(String::new, |why| format!("; {why}"));
     format!("{}{subject} to {} ({}{why})", action.kind, action.to, action.place)
 }

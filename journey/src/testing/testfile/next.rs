@@ -81,8 +81,8 @@ impl Signals {
     /// Replaces the internal signals for audience changes and date entries, which a test cannot
     /// send, with ordinary signals that can cause them.
     fn replace_internal(&mut self, audiences: &Audiences, entry: &[CompiledEntry]) {
-        let all = std::mem::take(&mut self.0).into_iter();
-        let (internal, sendable): (Vec<_>, _) = all.partition(|signal| is_internal(&signal.kind));
+        let (internal, sendable): (Vec<_>, _) =
+            std::mem::take(&mut self.0).into_iter().partition(|signal| is_internal(&signal.kind));
         self.0 = sendable;
         for NextSignal { kind, .. } in internal {
             let mut dates = entry.iter().filter_map(|rule| rule.date.as_ref());
@@ -210,9 +210,11 @@ impl TestRun<'_> {
         };
         let compiled = self.version_of(state);
         let explained = why(&compiled, state, customer, now);
-        let stage = compiled.by_name.get(&state.visit.stage);
-        let stage = stage.and_then(|n| compiled.stages.get(*n));
-        let transitions = stage.map_or(&[][..], |s| &s.transitions);
+        let transitions = compiled
+            .by_name
+            .get(&state.visit.stage)
+            .and_then(|n| compiled.stages.get(*n))
+            .map_or(&[][..], |s| &s.transitions);
         for (way, transition) in explained.ways.iter().zip(transitions) {
             if past(&way.waits_for, now).is_some() {
                 continue;
@@ -223,8 +225,10 @@ impl TestRun<'_> {
                     Waiting::Signal { kind, where_, .. } => {
                         // An entry of `all` or `sequence` can have its own condition, which is part of `where_`.
                         let is_own = |filter: &&Option<Expression>| {
-                            let both = filter.as_ref().zip(where_.as_ref());
-                            both.is_some_and(|(filter, text)| text.contains(&filter.source))
+                            filter
+                                .as_ref()
+                                .zip(where_.as_ref())
+                                .is_some_and(|(filter, text)| text.contains(&filter.source))
                         };
                         let own = transition.trigger.filters().iter().find(is_own);
                         let tests = own.map_or(conditions, |own| [own, &transition.where_]);

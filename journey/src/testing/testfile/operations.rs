@@ -24,8 +24,9 @@ impl TestRun<'_> {
         }
         for (topic, subscribed) in step.topics.iter().flatten() {
             let customer = self.customer(step)?;
-            let set = self.simulation.set_topic(&customer, topic, *subscribed);
-            set.map_err(|why| format!("`contact` at the top of the file: {why}"))?;
+            self.simulation
+                .set_topic(&customer, topic, *subscribed)
+                .map_err(|why| format!("`contact` at the top of the file: {why}"))?;
         }
         let result = if let Some(other) = &step.link {
             let both = [self.customer(step)?, self.identifier("link", other)?];
@@ -91,8 +92,12 @@ impl TestRun<'_> {
         }
         self.compiled = target.clone();
         let to = self.simulation.publish(target.clone());
-        let active = self.simulation.executions().filter(|e| !e.is_ended());
-        let active: Vec<(Key, u32)> = active.map(|e| (Key::of(e), e.version)).collect();
+        let active: Vec<(Key, u32)> = self
+            .simulation
+            .executions()
+            .filter(|e| !e.is_ended())
+            .map(|e| (Key::of(e), e.version))
+            .collect();
         let mut refusal = None;
         for (key, from) in active {
             let migration = Migration {

@@ -81,8 +81,11 @@ impl Setting {
 
     /// The policy of a test's outbox; `None` if the test needs no outbox.
     pub(super) fn contact_policy(&self, test: &Test) -> Option<ContactPolicy> {
-        let mut expected = test.steps.iter().filter_map(|step| step.value.expect.as_ref());
-        let has_messages = expected.any(|e| e.sent.is_some() || e.withdrawn.is_some());
+        let has_messages = test
+            .steps
+            .iter()
+            .filter_map(|step| step.value.expect.as_ref())
+            .any(|e| e.sent.is_some() || e.withdrawn.is_some());
         self.contact.clone().or(has_messages.then(ContactPolicy::default))
     }
 }

@@ -57,8 +57,11 @@ fn fields(step: &Step, text: &str) -> Fields {
         let mut end = serde_json::Map::new();
         end.insert("action".to_owned(), result.action.clone().into());
         end.insert("is".to_owned(), result.is.clone().into());
-        let given = result.gives.as_ref().and_then(|w| w.value(text).ok());
-        let given = given.and_then(|v| serde_json::from_str(&v.to_json()).ok());
+        let given = result
+            .gives
+            .as_ref()
+            .and_then(|w| w.value(text).ok())
+            .and_then(|v| serde_json::from_str(&v.to_json()).ok());
         if let Some(given) = given {
             end.insert("gives".to_owned(), given);
         }
@@ -85,8 +88,10 @@ fn fields(step: &Step, text: &str) -> Fields {
     fields.extend(step.customer.as_ref().map(|c| ("customer", texts(c))));
     for (name, written) in [("data", &step.data), ("attributes", &step.attributes)] {
         // The step has already run, so its value is valid.
-        let value = written.as_ref().and_then(|w| w.value(text).ok());
-        let json = value.and_then(|v| serde_json::from_str(&v.to_json()).ok());
+        let json = written
+            .as_ref()
+            .and_then(|w| w.value(text).ok())
+            .and_then(|v| serde_json::from_str(&v.to_json()).ok());
         fields.extend(json.map(|json| (name, json)));
     }
     fields

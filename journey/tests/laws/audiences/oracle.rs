@@ -73,8 +73,11 @@ impl Window {
 }
 
 fn newest<T>(facts: &[Fact], value: impl Fn(&Fact) -> Option<T>) -> Option<T> {
-    let with_value = facts.iter().filter(|fact| value(fact).is_some());
-    with_value.max_by_key(|fact| fact.occurred).and_then(&value)
+    facts
+        .iter()
+        .filter(|fact| value(fact).is_some())
+        .max_by_key(|fact| fact.occurred)
+        .and_then(&value)
 }
 
 impl Condition {
@@ -113,8 +116,10 @@ impl Condition {
         let is_open = |window: &Window| {
             let period = Span::from_seconds(window.period).0;
             let longest = period + period / 100;
-            let mut ages = facts.iter().filter(|fact| fact.kind == window.kind);
-            ages.any(|fact| (period + 1..=longest).contains(&now.since(fact.occurred).0))
+            facts
+                .iter()
+                .filter(|fact| fact.kind == window.kind)
+                .any(|fact| (period + 1..=longest).contains(&now.since(fact.occurred).0))
         };
         let is_member = !facts.is_empty() && self.value(facts, now) == Some(true);
         (!self.windows().iter().any(is_open)).then_some(is_member)

@@ -94,15 +94,13 @@ impl Run {
 
     /// The index of the customer with this key.
     pub fn number_of(key: &Identifier) -> usize {
-        let number = IDENTIFIERS.iter().position(|name| *name == key.name);
-        number.expect("one of the customers")
+        IDENTIFIERS.iter().position(|name| *name == key.name).expect("one of the customers")
     }
 
     /// The oracle's expected membership at `at`, given the signals so far.
     pub fn expected(&self, customer: usize, audience: usize, at: Time) -> Option<bool> {
         let facts = &self.people[customer].facts;
-        let condition = self.conditions[audience].as_ref();
-        condition.map_or(Some(false), |c| c.decides(facts, at))
+        self.conditions[audience].as_ref().map_or(Some(false), |c| c.decides(facts, at))
     }
 
     /// The membership as it is stored in the customer's record.
@@ -129,8 +127,7 @@ impl Run {
                 let settle = SETTLE[*number];
                 let text = format!("audience: {name}\nwhen: \"{condition}\"\nsettle: {settle}s");
                 let audience = Audience::parse(&text).unwrap_or_else(|e| panic!("{e:?}\n{text}"));
-                let saved = self.simulation.save_audience(Arc::new(audience));
-                saved.expect("there is room");
+                self.simulation.save_audience(Arc::new(audience)).expect("there is room");
                 self.conditions[*number] = Some(condition.clone());
             }
             &Step::Merge(from, into) => {

@@ -22,10 +22,11 @@ const DIFFERENT: &[&str] = &[
 
 fn verdict(case: &Value) -> Result<&'static str, String> {
     let data = case["data"].as_object().cloned().unwrap_or_default();
-    let names =
-        data.keys().filter(|name| name.chars().all(|c| c.is_alphanumeric() || "_-".contains(c)));
-    let assignments: Vec<_> =
-        names.map(|name| format!("{{% assign {name} = signal.data['{name}'] %}}")).collect();
+    let assignments: Vec<_> = data
+        .keys()
+        .filter(|name| name.chars().all(|c| c.is_alphanumeric() || "_-".contains(c)))
+        .map(|name| format!("{{% assign {name} = signal.data['{name}'] %}}"))
+        .collect();
     let source = assignments.concat() + case["template"].as_str().expect("a template");
     let rendered = Template::parse_as(&source, Syntax::Liquid).map(|template| {
         with_scope(&Value::Object(data).to_string(), |scope| {

@@ -31,8 +31,10 @@ pub(crate) async fn who_am_i(
         None => v1::CallerKind::Anonymous,
     };
     let workspaces = caller.places(&state).into_iter().map(|place| {
-        let grants = principal.into_iter().flat_map(|p| &p.grants);
-        let grants = grants.filter(|g| g.workspace == place || g.workspace == EVERYWHERE);
+        let grants = principal
+            .into_iter()
+            .flat_map(|p| &p.grants)
+            .filter(|g| g.workspace == place || g.workspace == EVERYWHERE);
         v1::WorkspacePermissions {
             workspace: place.to_owned(),
             permissions: caller.permissions(&state, place).names(),

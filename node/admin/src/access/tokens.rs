@@ -48,8 +48,7 @@ fn find<'a>(
 }
 
 fn account<'a>(state: &'a AccessState, space: &str, name: &str) -> Result<&'a Principal, Status> {
-    let found = state.account(space, name).map(|found| &**found);
-    found.ok_or_else(|| {
+    state.account(space, name).map(|found| &**found).ok_or_else(|| {
         let text = format!(
             "there is no service account {name:?} in {space}; list them with `sojourn account list`"
         );
@@ -60,8 +59,7 @@ fn account<'a>(state: &'a AccessState, space: &str, name: &str) -> Result<&'a Pr
 /// Validates a token's ID. The error does not repeat it, because it may be a whole token.
 fn token_id(id: &str) -> Result<&str, Status> {
     let text = "expected a token's ID, which is its first 16 characters";
-    let valid = CredentialId::new(id).map(|_| id);
-    valid.ok_or_else(|| errors::invalid_field("id", text))
+    CredentialId::new(id).map(|_| id).ok_or_else(|| errors::invalid_field("id", text))
 }
 
 /// Converts a number of seconds to microseconds.
@@ -125,8 +123,11 @@ fn check_scope(
         let text = format!("service account {} {what}", account.name);
         Err(errors::invalid_field(field, text))
     };
-    let granted = account.grants.iter().map(|grant| state.granted(grant));
-    let held = granted.fold(Permissions::NONE, |all, some| all | some);
+    let held = account
+        .grants
+        .iter()
+        .map(|grant| state.granted(grant))
+        .fold(Permissions::NONE, |all, some| all | some);
     let wanted = permissions("scope.permissions", &scope.permissions)?;
     if let Some(missing) = wanted.without(held).iter().next() {
         return invalid("scope.permissions", format!("does not have {missing}"));

@@ -106,7 +106,10 @@ impl AuditService {
     }
 
     fn stream_permit(&self) -> Result<OwnedSemaphorePermit, Status> {
-        let permit = self.api.watches.clone().try_acquire_owned();
-        permit.map_err(|_| errors::overloaded("overloaded_watches", POLL_EVERY))
+        self.api
+            .watches
+            .clone()
+            .try_acquire_owned()
+            .map_err(|_| errors::overloaded("overloaded_watches", POLL_EVERY))
     }
 }

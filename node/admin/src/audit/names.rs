@@ -30,25 +30,23 @@ struct Named<'a> {
 }
 
 fn named<'a>(access: &'a AccessState, name: &str) -> Vec<Named<'a>> {
-    let current = access.principals().filter(|p| p.name.eq_ignore_ascii_case(name));
-    let current = current.map(|principal| Named {
-        id: principal.id,
-        home: (principal.account.as_ref()).map_or("", |account| account.workspace.as_str()),
-        is_current: true,
-    });
-    let former = access.former().iter().filter(|p| p.name.eq_ignore_ascii_case(name));
-    let former = former.map(|principal| Named {
-        id: principal.id,
-        home: &principal.workspace,
-        is_current: false,
-    });
+    let current =
+        access.principals().filter(|p| p.name.eq_ignore_ascii_case(name)).map(|principal| Named {
+            id: principal.id,
+            home: (principal.account.as_ref()).map_or("", |account| account.workspace.as_str()),
+            is_current: true,
+        });
+    let former =
+        access.former().iter().filter(|p| p.name.eq_ignore_ascii_case(name)).map(|principal| {
+            Named { id: principal.id, home: &principal.workspace, is_current: false }
+        });
     current.chain(former).collect()
 }
 
 /// The IDs that a name has had in one home, in the form that a filter takes.
 fn ids(found: &[Named<'_>], home: &str) -> String {
-    let same = found.iter().filter(|one| one.home == home);
-    let ids: Vec<String> = same.map(|one| one.id.to_string()).collect();
+    let ids: Vec<String> =
+        found.iter().filter(|one| one.home == home).map(|one| one.id.to_string()).collect();
     ids.join(",")
 }
 
@@ -66,8 +64,8 @@ pub(super) fn actor(access: &AccessState, place: &str, name: &str) -> Result<Str
     found.retain(|one| place == EVERYWHERE || ["", EVERYWHERE, place].contains(&one.home));
     // A deleted account must not make the name of a current one ambiguous.
     let has_current = found.iter().any(|one| one.is_current);
-    let candidates = found.iter().filter(|one| one.is_current || !has_current);
-    let mut homes: Vec<&str> = candidates.map(|one| one.home).collect();
+    let mut homes: Vec<&str> =
+        found.iter().filter(|one| one.is_current || !has_current).map(|one| one.home).collect();
     homes.sort_unstable();
     homes.dedup();
     let why = match homes.as_slice() {
@@ -91,11 +89,13 @@ pub(super) fn fill(access: &AccessState, rows: &mut [AuditRow]) {
     if rows.is_empty() {
         return;
     }
-    let former = access.former().iter();
-    let former: HashMap<u64, &String> = former.map(|one| (one.id, &one.name)).collect();
+    let former: HashMap<u64, &String> =
+        access.former().iter().map(|one| (one.id, &one.name)).collect();
     let name = |id: u64, kind: &str| {
-        let current = access.principal(id).map(|principal| &principal.name);
-        let known = current.or_else(|| former.get(&id).copied());
+        let known = access
+            .principal(id)
+            .map(|principal| &principal.name)
+            .or_else(|| former.get(&id).copied());
         known.cloned().unwrap_or_else(|| format!("former {kind} {id}"))
     };
     for row in rows {
@@ -131,8 +131,11 @@ async fn expired_before(api: &ApiContext) -> Option<i64> {
     let first_deletion = api.catalog.access().former().first()?.deleted_at;
     let history = api.catalog.history().clone();
     let request = ReadChainRequest { oldest_first: true, limit: 1, ..Default::default() };
-    let read = tokio::task::spawn_blocking(move || query::read(&history, None, &request));
-    let rows = read.await.ok()?.ok()?.rows;
+    let rows = tokio::task::spawn_blocking(move || query::read(&history, None, &request))
+        .await
+        .ok()?
+        .ok()?
+        .rows;
     let before = rows.first().map_or(clock::wall().0, |row| row.at) - GRACE;
     (first_deletion < before).then_some(before)
 }

@@ -140,9 +140,11 @@ impl Reader {
             [at.at.into(), chain.into(), at.number.into()].map(|part: i128| sign * part)
         };
         // A chain that stopped early may have more rows from there on, so nothing beyond that point can be returned yet.
-        let unfinished = reads.iter().filter(|(_, read)| read.more);
-        let horizon =
-            unfinished.filter_map(|(chain, read)| Some(rank(*chain, read.scanned.as_ref()?))).min();
+        let horizon = reads
+            .iter()
+            .filter(|(_, read)| read.more)
+            .filter_map(|(chain, read)| Some(rank(*chain, read.scanned.as_ref()?)))
+            .min();
         let mut ranks: Vec<_> = reads
             .iter()
             .flat_map(|(chain, read)| {

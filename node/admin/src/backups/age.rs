@@ -91,11 +91,13 @@ pub fn decrypt(identities: &[Identity], file: &[u8]) -> Result<Vec<u8>, DecryptE
         return Err(DecryptError::Damaged);
     }
     let keys = identities.iter().map(|one| &one.secret as _);
-    let opened = Decryptor::new_buffered(file).and_then(|file| file.decrypt(keys));
-    let mut reader = opened.map_err(|error| match error {
-        age::DecryptError::NoMatchingKeys => DecryptError::WrongKey,
-        _ => DecryptError::Damaged,
-    })?;
+    let mut reader =
+        Decryptor::new_buffered(file).and_then(|file| file.decrypt(keys)).map_err(|error| {
+            match error {
+                age::DecryptError::NoMatchingKeys => DecryptError::WrongKey,
+                _ => DecryptError::Damaged,
+            }
+        })?;
     let mut plain = Vec::with_capacity(file.len());
     let read = reader.read_to_end(&mut plain);
     read.map(|_| plain).map_err(|_| DecryptError::Damaged)

@@ -45,9 +45,11 @@ impl Listing {
 
     /// The names of all objects.
     pub(super) fn objects(&self) -> BTreeSet<String> {
-        let names =
-            self.0.keys().filter(|name| name.ends_with(PAGES) || name.ends_with(ENCRYPTED_PAGES));
-        names.cloned().collect()
+        self.0
+            .keys()
+            .filter(|name| name.ends_with(PAGES) || name.ends_with(ENCRYPTED_PAGES))
+            .cloned()
+            .collect()
     }
 
     /// Whether all objects of a backup are there.
@@ -135,9 +137,10 @@ impl Archive {
         let Some(recipient) = self.recipient.clone() else {
             return Ok(plain);
         };
-        let sealed = tokio::task::spawn_blocking(move || age::encrypt(&recipient, &plain)).await;
-        let sealed = sealed.map_err(BackupError::store)?;
-        sealed.ok_or_else(|| self.unusable_key())
+        tokio::task::spawn_blocking(move || age::encrypt(&recipient, &plain))
+            .await
+            .map_err(BackupError::store)?
+            .ok_or_else(|| self.unusable_key())
     }
 
     fn failed(&self, error: &object_store::Error) -> BackupError {
@@ -168,12 +171,17 @@ impl Archive {
         &self,
         dir: &str,
     ) -> Result<BTreeMap<String, Timestamp>, BackupError> {
-        let listed = self.store.list_with_delimiter(Some(&Path::from(dir))).await;
-        let files = listed.map_err(|e| self.failed(&e))?.objects.into_iter();
-        let files = files.map(|file| {
-            let written_at = super::timestamp(file.last_modified.timestamp_micros());
-            (file.location.to_string(), written_at)
-        });
+        let files = self
+            .store
+            .list_with_delimiter(Some(&Path::from(dir)))
+            .await
+            .map_err(|e| self.failed(&e))?
+            .objects
+            .into_iter()
+            .map(|file| {
+                let written_at = super::timestamp(file.last_modified.timestamp_micros());
+                (file.location.to_string(), written_at)
+            });
         Ok(files.collect())
     }
 
@@ -243,8 +251,10 @@ impl Archive {
     pub async fn put(&self, stem: &str, pages: Vec<u8>) -> Result<Object, BackupError> {
         let pages = self.seal(pages).await?;
         let suffix = self.recipient.as_ref().map_or(PAGES, |_| ENCRYPTED_PAGES);
-        let summed = tokio::task::spawn_blocking(|| (hex::encode(Sha256::digest(&pages)), pages));
-        let (sha256, pages) = summed.await.map_err(BackupError::store)?;
+        let (sha256, pages) =
+            tokio::task::spawn_blocking(|| (hex::encode(Sha256::digest(&pages)), pages))
+                .await
+                .map_err(BackupError::store)?;
         let object = Object { name: format!("{stem}{suffix}"), bytes: pages.len() as u64, sha256 };
         self.write(&object.name, pages).await?;
         Ok(object)

@@ -19,7 +19,10 @@ type GroupKey = Option<u32>;
 type Positions = std::collections::BTreeMap<GroupKey, u64>;
 
 fn positions_of(backup: &super::manifest::Manifest) -> Positions {
-    let shards = (0..).map(Some).zip(&backup.shards);
-    let groups = shards.chain([(None, &backup.catalog)]);
-    groups.map(|(key, group)| (key, group.position)).collect()
+    (0..)
+        .map(Some)
+        .zip(&backup.shards)
+        .chain([(None, &backup.catalog)])
+        .map(|(key, group)| (key, group.position))
+        .collect()
 }

@@ -32,8 +32,11 @@ pub async fn record_at(
     cluster: &str,
     erasures: &[Erasure],
 ) -> Result<(), BackupError> {
-    let scheduled = plan.to.as_deref().and_then(|to| Location::parse(to).ok());
-    let is_scheduled = scheduled.is_some_and(|location| location.name() == place);
+    let is_scheduled = plan
+        .to
+        .as_deref()
+        .and_then(|to| Location::parse(to).ok())
+        .is_some_and(|location| location.name() == place);
     let key_file = plan.key_file.as_deref();
     let mut archive = Archive::open(place, is_scheduled, plan.credentials, key_file)?;
     let mut key = archive.adopt_key(is_scheduled).await?;
@@ -126,8 +129,8 @@ pub fn merge(catalog: &mut CatalogParts, newer: Vec<Erasure>, at: i64) -> Vec<Er
     }
     let ids: BTreeSet<String> = newer.iter().map(|e| e.id.clone()).collect();
     let is_recent = |e: &Erasure| e.settled_at == 0 || e.settled_at > at - SETTLED_MARGIN;
-    let known = erasures.all().filter(|e| is_recent(e) && !ids.contains(&e.id));
-    let mut due: Vec<Erasure> = known.chain(newer).collect();
+    let mut due: Vec<Erasure> =
+        erasures.all().filter(|e| is_recent(e) && !ids.contains(&e.id)).chain(newer).collect();
     due.sort_by(|a, b| a.id.cmp(&b.id));
     for erasure in &due {
         erasures.put(restart(erasure.clone()));
@@ -181,7 +184,9 @@ fn restart(erasure: Erasure) -> Erasure {
 
 /// Whether a signal between customers is for one of these records.
 pub fn is_for(sent: &stored::RepeatedSignal, erased: &BTreeSet<RecordId>) -> bool {
-    let identifiers = sent.signal.iter().flat_map(|signal| &signal.identifiers);
-    let mut keys = identifiers.filter_map(|one| Identifier::new(&one.name, &one.value).ok());
-    keys.any(|key| erased.contains(&RecordId::of(&sent.workspace, &key)))
+    sent.signal
+        .iter()
+        .flat_map(|signal| &signal.identifiers)
+        .filter_map(|one| Identifier::new(&one.name, &one.value).ok())
+        .any(|key| erased.contains(&RecordId::of(&sent.workspace, &key)))
 }

@@ -179,8 +179,9 @@ impl Leftovers {
         let owned = place.to_owned();
         let credentials = plan.credentials;
         let archive =
-            tokio::task::spawn_blocking(move || Archive::open(&owned, false, credentials, None));
-        let archive = archive.await.map_err(BackupError::store)??;
+            tokio::task::spawn_blocking(move || Archive::open(&owned, false, credentials, None))
+                .await
+                .map_err(BackupError::store)??;
         let backups = Backups::read(&archive).await?;
         let logs = files::list(&archive, CONSENT).await?;
         let state = node.catalog.state();
@@ -191,9 +192,11 @@ impl Leftovers {
         let mut all = self.found.lock();
         all.retain(|(own, _), _| own != place);
         for backup in backups.intact().filter(|backup| backup.cluster != node.cluster) {
-            let logged =
-                logs.iter().find(|file| file.cluster == backup.cluster).map(|file| &file.origin);
-            let theirs = logged.or(backup.restored_from.is_none().then_some(&backup.cluster));
+            let theirs = logs
+                .iter()
+                .find(|file| file.cluster == backup.cluster)
+                .map(|file| &file.origin)
+                .or(backup.restored_from.is_none().then_some(&backup.cluster));
             // A cluster counts as related unless both origins are known to differ.
             if origin.zip(theirs).is_none_or(|(ours, theirs)| ours == theirs) {
                 all.entry((place.to_owned(), backup.cluster.clone())).or_default().push(Leftover {

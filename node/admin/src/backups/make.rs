@@ -219,8 +219,8 @@ impl Attempt<'_> {
         let shards = 0..status.shards.len() as u32;
         let pauses = Feature::Linking.is_available_at(sojourn_sdk::feature_level(status));
         for _ in 0..MARK_ROUNDS {
-            let paused = futures::stream::iter(shards.clone().filter(|_| pauses));
-            let paused = paused.map(|shard| self.client.backup_pause(shard));
+            let paused = futures::stream::iter(shards.clone().filter(|_| pauses))
+                .map(|shard| self.client.backup_pause(shard));
             let steps: Vec<u64> = paused.buffered(AT_ONCE).try_collect().await?;
             let marks =
                 futures::stream::iter(shards.clone()).map(|shard| self.mark(Some(shard), pauses));

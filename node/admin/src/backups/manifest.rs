@@ -74,8 +74,7 @@ pub struct Object {
 impl Manifest {
     /// The objects that a restore reads.
     pub fn objects(&self) -> impl Iterator<Item = &Object> {
-        let groups = self.shards.iter().chain([&self.catalog]);
-        groups.flat_map(|group| {
+        self.shards.iter().chain([&self.catalog]).flat_map(|group| {
             group.history.iter().flat_map(|segment| &segment.objects).chain(&group.state)
         })
     }

@@ -149,8 +149,9 @@ impl NewCluster {
         access: Access,
     ) -> Result<NewCluster, BackupError> {
         let host =
-            Host::open(HostConfig { dir: dir.to_owned(), node: NODE, ..HostConfig::default() });
-        let host = host.await.map_err(BackupError::store)?;
+            Host::open(HostConfig { dir: dir.to_owned(), node: NODE, ..HostConfig::default() })
+                .await
+                .map_err(BackupError::store)?;
         Ok(NewCluster {
             history,
             host,

@@ -96,13 +96,13 @@ pub async fn restore(
             }
             let mark = take(archive, &group.state, &machine)
                 .await?
-                .filter(|mark| mark.index == group.position);
-            let mark = mark.ok_or_else(|| {
-                Damaged(format!(
-                    "shard {shard} of {source} does not end at position {}",
-                    group.position
-                ))
-            })?;
+                .filter(|mark| mark.index == group.position)
+                .ok_or_else(|| {
+                    Damaged(format!(
+                        "shard {shard} of {source} does not end at position {}",
+                        group.position
+                    ))
+                })?;
             compare(&format!("shard {shard}"), machine.hash(), group)?;
             if erasures.is_empty() && !has_changes {
                 cluster.add(&machine, mark, at)?;
@@ -114,8 +114,9 @@ pub async fn restore(
         cluster.omit(&held, &erasures)?;
         restore_customers::apply(&held, &log.logs, &erasures).map_err(Damaged)?;
         for (machine, mark) in held {
-            let named = unnamed.name_from(&machine, &mut catalog.suppressions, &catalog.erasures);
-            named.map_err(|e| Damaged(e.to_string()))?;
+            unnamed
+                .name_from(&machine, &mut catalog.suppressions, &catalog.erasures)
+                .map_err(|e| Damaged(e.to_string()))?;
             cluster.add(&machine, mark, at)?;
         }
         cluster.finish(catalog, position, info).await

@@ -44,8 +44,10 @@ impl Backups {
             all.push((id.to_owned(), manifest));
         }
         let manifests = || all.iter().filter_map(|(_, manifest)| manifest.as_ref());
-        let misdated = manifests().filter(|one| is_misdated(one, manifests()));
-        let misdated: Vec<String> = misdated.map(|one| one.id.clone()).collect();
+        let misdated: Vec<String> = manifests()
+            .filter(|one| is_misdated(one, manifests()))
+            .map(|one| one.id.clone())
+            .collect();
         all.sort_by_key(|(id, _)| !misdated.contains(id));
         let place = archive.name.clone();
         Ok(Backups { place, all })
@@ -102,8 +104,7 @@ impl Backups {
         let cluster = cluster.map(|start| self.cluster(start)).transpose()?;
         // A damaged backup may belong to any cluster. It stays a candidate, so that an older one is never used silently.
         let may_be_of = |manifest: Option<&Manifest>, cluster: Option<&str>| {
-            let both = manifest.zip(cluster);
-            both.is_none_or(|(manifest, cluster)| manifest.cluster == cluster)
+            manifest.zip(cluster).is_none_or(|(manifest, cluster)| manifest.cluster == cluster)
         };
         let mut candidates = self.all.iter().rev().filter(|(_, m)| may_be_of(m.as_ref(), cluster));
         let newest = candidates.clone().next().map_or("", |(id, _)| id.as_str());

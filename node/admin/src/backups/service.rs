@@ -193,9 +193,10 @@ impl BackupsService {
         {
             checkpoint(&shard).await?;
         }
-        let marked =
-            export::mark_shard(&shard, request.history_after, Instant::now() + limits::DEADLINE);
-        let (mut mark, pages) = marked.await.map_err(not_now)?;
+        let (mut mark, pages) =
+            export::mark_shard(&shard, request.history_after, Instant::now() + limits::DEADLINE)
+                .await
+                .map_err(not_now)?;
         mark.merge_steps = export::resume_merges(&shard);
         if mark.merge_steps > 0 && !request.paused {
             return Err(refused(
@@ -205,8 +206,7 @@ impl BackupsService {
             ));
         }
         let until = Instant::now() + COMPARE_WITHIN;
-        let voters = shard.group.members().voters.into_iter();
-        let hashes = voters.map(|node| {
+        let hashes = shard.group.members().voters.into_iter().map(|node| {
             verify::hash_of(&self.api.membership, node, shard.number, mark.position, until)
         });
         let hashes = futures::future::join_all(hashes).await;
@@ -246,12 +246,15 @@ impl BackupsService {
             if !self.api.owners.others().contains(&request.node) {
                 return Err(gone("cannot be reached"));
             }
-            let answer =
-                self.api.owners.forward(request.node, &call, &request, rpc::backups::Read).await;
-            return answer.map_err(|status| match errors::reason(&status) {
-                Some(_) => status,
-                None => not_now(status.message().to_owned()),
-            });
+            return self
+                .api
+                .owners
+                .forward(request.node, &call, &request, rpc::backups::Read)
+                .await
+                .map_err(|status| match errors::reason(&status) {
+                    Some(_) => status,
+                    None => not_now(status.message().to_owned()),
+                });
         }
         let reading =
             self.exports.held(&request).ok_or_else(|| gone("no longer has this backup"))?;
@@ -286,10 +289,10 @@ impl BackupsService {
         }
         let here = || async {
             api.require(Feature::Backups)?;
-            let noted = api
-                .catalog
-                .change_cluster("", call.left(), |_| Ok(Some(Change::Backup(made.clone()))));
-            noted.await.map_err(errors::not_changed)?;
+            api.catalog
+                .change_cluster("", call.left(), |_| Ok(Some(Change::Backup(made.clone()))))
+                .await
+                .map_err(errors::not_changed)?;
             Ok(v1::FinishBackupResponse {})
         };
         api.owners.at_catalog_owner(&call, &request, here, rpc::backups::Finish).await

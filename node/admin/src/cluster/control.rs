@@ -47,9 +47,10 @@ pub(crate) async fn control(
             // Finish even if the caller disconnects, or the change would stay paused.
             let membership = membership.clone();
             let request = request.clone();
-            let cancelling =
-                tokio::spawn(async move { cancel(&membership, &request, within, note).await });
-            cancelling.await.map_err(|e| ChangeError::Unknown(e.to_string())).flatten()
+            tokio::spawn(async move { cancel(&membership, &request, within, note).await })
+                .await
+                .map_err(|e| ChangeError::Unknown(e.to_string()))
+                .flatten()
         }
     }
     .map_err(errors::not_changed)

@@ -109,8 +109,9 @@ impl SetupService {
     }
 
     async fn repeat(&self, repeat: &RepeatedSignal) -> Result<(), Status> {
-        let checked = Input::signal(&repeat.workspace, repeat.signal.clone().unwrap_or_default());
-        let (customer, input) = checked.map_err(|wrong| errors::invalid(&wrong))?;
+        let (customer, input) =
+            Input::signal(&repeat.workspace, repeat.signal.clone().unwrap_or_default())
+                .map_err(|wrong| errors::invalid(&wrong))?;
         match self.api.actions.signals.send(customer, input).await {
             Reply::Receipt(_) | Reply::Refused(_) => Ok(()),
             reply if sojourn_engine::erasure::late::met_erasure(&reply) => Ok(()),

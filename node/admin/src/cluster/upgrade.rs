@@ -36,8 +36,10 @@ pub(crate) fn check_nodes(membership: &ClusterContext) -> Result<(), Status> {
 /// What keeps a cluster at `level` from reaching the highest level that any of its nodes supports. That may be above this
 /// node's own, while a later version is being rolled out.
 fn obstacles(level: u32, nodes: &[v1::NodeStatus]) -> Vec<String> {
-    let supported = nodes.iter().filter(|node| node.reachable);
-    let target = supported.fold(NEWEST_LEVEL, |max, node| max.max(node.max_feature_level));
+    let target = nodes
+        .iter()
+        .filter(|node| node.reachable)
+        .fold(NEWEST_LEVEL, |max, node| max.max(node.max_feature_level));
     if level >= target {
         return Vec::new();
     }
@@ -95,8 +97,9 @@ pub(crate) async fn finish(
 async fn mark(membership: &ClusterContext, node: NodeId, call: &CallContext) -> Result<(), Status> {
     let marked = async {
         if node == membership.me {
-            let recorded = level::mark_folder(membership, NEWEST_LEVEL).await;
-            return recorded.map_err(|error| error.to_string());
+            return level::mark_folder(membership, NEWEST_LEVEL)
+                .await
+                .map_err(|error| error.to_string());
         }
         let channel = membership.transport.channel(node);
         let mut client = NodesClient::new(channel.map_err(|error| error.to_string())?);
@@ -126,8 +129,10 @@ async fn applied_everywhere(membership: &ClusterContext) {
     let mut version = membership.topology.version();
     let lags = || {
         let heard = membership.topology.heard();
-        let mut reports = heard.values().filter_map(|heard| heard.status.as_ref());
-        reports.any(|status| status.cluster_level < NEWEST_LEVEL)
+        heard
+            .values()
+            .filter_map(|heard| heard.status.as_ref())
+            .any(|status| status.cluster_level < NEWEST_LEVEL)
     };
     while lags() && version.changed().await.is_ok() {}
 }

@@ -121,8 +121,9 @@ impl EmailSetupService {
             (_, "") => return Err(invalid_field("password", NEEDS_PASSWORD)),
             (_, password) => Password::Entered(password.to_owned()),
         };
-        let relay = relays.build(&settings, password);
-        let relay = relay.map_err(|why| invalid_field("settings.relay", why))?;
+        let relay = relays
+            .build(&settings, password)
+            .map_err(|why| invalid_field("settings.relay", why))?;
         if settings.tracking && relay.public_url().is_none() {
             return Err(invalid_field("settings.public_url", "tracking needs a public URL"));
         }
@@ -166,8 +167,11 @@ impl EmailSetupService {
             }
             Ok(Some(change(Some(settings), password)))
         };
-        let changed = self.api.catalog.change_unviewed(by, call.left(), prepare);
-        changed.await.map_err(errors::not_changed)?;
+        self.api
+            .catalog
+            .change_unviewed(by, call.left(), prepare)
+            .await
+            .map_err(errors::not_changed)?;
         Ok(self.status())
     }
 
@@ -181,8 +185,11 @@ impl EmailSetupService {
             let deletion = change(None, Some(Step::Remove(PASSWORD_SECRET.to_owned())));
             Ok(state.email_settings.is_some().then_some(deletion))
         };
-        let changed = self.api.catalog.change_unviewed(by, call.left(), prepare);
-        changed.await.map_err(errors::not_changed)?;
+        self.api
+            .catalog
+            .change_unviewed(by, call.left(), prepare)
+            .await
+            .map_err(errors::not_changed)?;
         Ok(self.status())
     }
 

@@ -125,9 +125,10 @@ pub(crate) async fn logout(
 ) -> Result<v1::LogoutResponse, Status> {
     let api = &*service.api;
     let call = &call;
-    let kinds = [TokenKind::Session, TokenKind::Login].into_iter();
-    let session: Vec<String> =
-        kinds.filter_map(|kind| sessions::current(&call.caller, kind)).collect();
+    let session: Vec<String> = [TokenKind::Session, TokenKind::Login]
+        .into_iter()
+        .filter_map(|kind| sessions::current(&call.caller, kind))
+        .collect();
     if session.is_empty() {
         return Err(refused("not_a_person", "this call does not belong to a login session"));
     }

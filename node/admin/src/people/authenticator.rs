@@ -49,8 +49,7 @@ pub(super) fn check_login(
     }
     if !proof.new_key.is_empty() {
         service.require(Feature::LoginSecurity)?;
-        let set = set_key(service, record, "authenticator_key", proof)?;
-        return set.ok_or_else(wrong);
+        return set_key(service, record, "authenticator_key", proof)?.ok_or_else(wrong);
     }
     if state.login_policy().require_codes {
         let text = "one-time codes are required; set up an authenticator app to continue";
@@ -99,8 +98,8 @@ fn key_of(api: &ApiContext, record: &Record) -> Result<Vec<u8>, Status> {
     }
     let name = record.principal.id.to_string();
     let ring = api.catalog.secret_keys().load();
-    let opened = ring.and_then(|ring| ring.open(SCOPE, &name, &stored.sealed_key));
-    opened.map_err(|why| key_unavailable(&why))
+    ring.and_then(|ring| ring.open(SCOPE, &name, &stored.sealed_key))
+        .map_err(|why| key_unavailable(&why))
 }
 
 fn seal(ring: &Keyring, person: u64, key: &[u8]) -> Result<Authenticator, String> {
@@ -133,8 +132,7 @@ fn set_key(
     let keys = api.catalog.secret_keys();
     let id = record.principal.id;
     record.person.authenticator = Some(if keys.is_configured() {
-        let sealed = keys.load().and_then(|ring| seal(&ring, id, &key));
-        sealed.map_err(|why| key_unavailable(&why))?
+        keys.load().and_then(|ring| seal(&ring, id, &key)).map_err(|why| key_unavailable(&why))?
     } else {
         Authenticator { key: key.into(), ..Default::default() }
     });
@@ -258,8 +256,8 @@ pub(crate) async fn enable(
     let given = (request.password.as_str(), "current_code", request.current_code.as_str());
     let enabled = change_own(service, call, given, |state, change, mut record| {
         let why = "the code does not match; check the key in your app, and your device's clock";
-        let codes = set_key(service, &mut record, "key", proof)?;
-        let codes = codes.ok_or_else(|| invalid_field("code", why))?;
+        let codes = set_key(service, &mut record, "key", proof)?
+            .ok_or_else(|| invalid_field("code", why))?;
         sessions::end_all(state, change, record, Some(&call.caller));
         Ok(v1::RecoveryCodes { codes })
     });

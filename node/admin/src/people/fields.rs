@@ -48,8 +48,10 @@ pub(super) fn line(field: &str, text: &str, limit: usize) -> Result<String, Stat
 
 /// Shortens text that is only informative to one line, instead of rejecting it.
 pub(super) fn clipped(text: &str) -> String {
-    let fits = text.char_indices().take_while(|(at, c)| at + c.len_utf8() <= NAME_BYTES);
-    fits.map(|(_, c)| if c.is_control() { ' ' } else { c }).collect()
+    text.char_indices()
+        .take_while(|(at, c)| at + c.len_utf8() <= NAME_BYTES)
+        .map(|(_, c)| if c.is_control() { ' ' } else { c })
+        .collect()
 }
 
 pub(super) fn settings(given: &v1::PersonalSettings) -> Result<v1::PersonalSettings, Status> {

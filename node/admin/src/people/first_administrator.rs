@@ -22,8 +22,8 @@ const RETRY_EVERY: Duration = Duration::from_millis(500);
 const RECHECK_EVERY: Duration = Duration::from_secs(60);
 
 fn is_needed(state: &AccessState) -> bool {
-    let people = state.principals().filter(|p| p.account.is_none());
-    let mut grants = people.flat_map(|person| &person.grants);
+    let mut grants =
+        state.principals().filter(|p| p.account.is_none()).flat_map(|person| &person.grants);
     state.guarded && !grants.any(|g| g.workspace == EVERYWHERE && g.profile == SUPER_ADMIN)
 }
 

@@ -103,8 +103,9 @@ impl<'a> Link<'a> {
         if !response.emailed {
             let fallback = Link::new(api, call, true);
             let replaced = commit(api, call, |state, change| {
-                let found = Record::by_id(state, record.principal.id).filter(Record::is_pending);
-                let mut record = found.ok_or_else(unknown_code)?;
+                let mut record = Record::by_id(state, record.principal.id)
+                    .filter(Record::is_pending)
+                    .ok_or_else(unknown_code)?;
                 fallback.attach(state, &mut record)?;
                 record.save(change);
                 Ok(())
@@ -121,8 +122,12 @@ impl<'a> Link<'a> {
     }
 
     fn email(&self, record: &Record) -> v1::Email {
-        let sender = self.call.caller.record(&self.api.catalog.access()).map(|p| p.name.clone());
-        let sender = sender.unwrap_or_else(|| "An administrator".to_owned());
+        let sender = self
+            .call
+            .caller
+            .record(&self.api.catalog.access())
+            .map(|p| p.name.clone())
+            .unwrap_or_else(|| "An administrator".to_owned());
         let url = self.url();
         let (subject, text) = if record.person.last_login_at > 0 {
             (
@@ -165,8 +170,8 @@ fn take_link(state: &AccessState, code: &str) -> Result<(Record, OneTimeCode), S
     });
     let mut record = found.ok_or_else(unknown_code)?;
     let links = [record.person.invitation.take(), record.person.password_reset.take()];
-    let link = links.into_iter().flatten().find(|link| matches(Some(link)));
-    let link = link.ok_or_else(unknown_code)?;
+    let link =
+        links.into_iter().flatten().find(|link| matches(Some(link))).ok_or_else(unknown_code)?;
     // Whoever saw a link could use it themselves after a demotion. One that was emailed may cover other workspaces too.
     let is_covered = |grant: &v1::Grant| issued::could_grant(state, link.issuer(), grant);
     let grants = &record.principal.grants;

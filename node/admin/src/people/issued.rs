@@ -93,9 +93,14 @@ impl Leaver<'_> {
             let mut workspaces: Vec<String> = withdrawn.map(|offer| offer.workspace).collect();
 
             let link = invited.person.invitation.as_ref();
-            let places = invited.principal.grants.iter().map(|grant| &grant.workspace);
-            let places: Vec<String> =
-                places.filter(|place| (self.leaves)(place)).cloned().collect();
+            let places: Vec<String> = invited
+                .principal
+                .grants
+                .iter()
+                .map(|grant| &grant.workspace)
+                .filter(|place| (self.leaves)(place))
+                .cloned()
+                .collect();
             if link.is_some_and(|link| self.issued(link.issuer, &invited.principal.created_by))
                 && !places.is_empty()
             {

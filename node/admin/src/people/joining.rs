@@ -22,8 +22,11 @@ fn is_open(offer: &WorkspaceOffer) -> bool {
 
 /// A person's unexpired invitation to a workspace.
 pub(super) fn find<'a>(record: &'a Record, workspace: &str) -> Option<&'a WorkspaceOffer> {
-    let mut offers = record.person.workspace_invitations.iter();
-    offers.find(|offer| offer.workspace == workspace && is_open(offer))
+    record
+        .person
+        .workspace_invitations
+        .iter()
+        .find(|offer| offer.workspace == workspace && is_open(offer))
 }
 
 /// Deletes a person's invitation to a workspace, and any that have expired.
@@ -119,13 +122,15 @@ pub(crate) async fn list(
     _: v1::ListWorkspaceInvitationsRequest,
 ) -> Result<v1::ListWorkspaceInvitationsResponse, Status> {
     let record = Record::of_caller(&service.api.catalog.access(), &call.caller)?;
-    let offers = record.person.workspace_invitations.into_iter();
-    let invitations = offers.filter(is_open).map(|offer| v1::WorkspaceInvitation {
-        name: offer.workspace,
-        profile: offer.profile,
-        invited_by: offer.invited_by,
-        expires_at: offer.expires_at,
-    });
+    let invitations =
+        record.person.workspace_invitations.into_iter().filter(is_open).map(|offer| {
+            v1::WorkspaceInvitation {
+                name: offer.workspace,
+                profile: offer.profile,
+                invited_by: offer.invited_by,
+                expires_at: offer.expires_at,
+            }
+        });
     Ok(v1::ListWorkspaceInvitationsResponse { invitations: invitations.collect() })
 }
 
@@ -142,8 +147,7 @@ pub(crate) async fn answer(
                 && issued::could_grant(state, offer.issuer, &grant_of(offer))
         };
         let offer = find(&record, &request.name);
-        let grant = offer.filter(|offer| !request.accept || is_usable(offer)).map(grant_of);
-        let grant = grant.ok_or_else(|| {
+        let grant = offer.filter(|offer| !request.accept || is_usable(offer)).map(grant_of).ok_or_else(|| {
             let text = "you have no valid invitation to this workspace; ask its administrator for a new one";
             with_reason(Code::NotFound, "unknown_invitation", text)
         })?;

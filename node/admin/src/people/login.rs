@@ -42,8 +42,7 @@ pub(super) async fn check_password(
 ) -> Result<bool, Status> {
     let logins = &api.logins;
     let from = call.caller.address;
-    let admitted = logins.throttle.attempt(name, from);
-    admitted.map_err(|wait| {
+    logins.throttle.attempt(name, from).map_err(|wait| {
         api.audit.failed_login("login_throttled", 0, from);
         errors::overloaded("login_throttled", wait)
     })?;
@@ -86,8 +85,7 @@ where
     R: Rpc<Shape = Unary>,
     F: Future<Output = Result<R::Response, Status>> + Send,
 {
-    let response = at_catalog_owner(api, call, method, Some(needs), request, here);
-    response.await.map_err(|status| {
+    at_catalog_owner(api, call, method, Some(needs), request, here).await.map_err(|status| {
         if call.forwarded || !errors::is_not_owner(&status) {
             return status;
         }

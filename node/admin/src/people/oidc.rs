@@ -88,8 +88,9 @@ impl Configuration {
 
 fn endpoint(discovery: &Object, name: &str) -> Result<Url, String> {
     let url = discovery.get(name).and_then(Value::as_str);
-    let url = url.and_then(|url| Url::parse(url).ok());
-    let url = url.ok_or_else(|| format!("its configuration has no valid {name}"))?;
+    let url = url
+        .and_then(|url| Url::parse(url).ok())
+        .ok_or_else(|| format!("its configuration has no valid {name}"))?;
     if !is_private(&url) {
         return Err(format!("its {name} {url} does not use HTTPS"));
     }
@@ -167,8 +168,9 @@ impl Providers {
         let verifier = Verifier { provider, configuration: &configuration };
         let id_token = token("id_token").ok_or("it returned no ID token")?;
         let now = clock::wall().0 as f64 / 1e6;
-        let verified = verifier.id_token(id_token, &attempt.derive("nonce"), now);
-        let mut claims = verified.map_err(|why| format!("its ID token is invalid: {why}"))?;
+        let mut claims = verifier
+            .id_token(id_token, &attempt.derive("nonce"), now)
+            .map_err(|why| format!("its ID token is invalid: {why}"))?;
         claims.chosen_claim.clone_from(&provider.email_claim);
 
         // Many providers report groups, and some even the address, only as user info. A test fetches it in any case, to
@@ -197,14 +199,17 @@ impl Providers {
     ) -> Result<Configuration, String> {
         let env = provider.secret_env.clone();
         let file = provider.secret_file.clone();
-        let secret = tokio::task::spawn_blocking(move || secrets.read(&env, &file)).await;
-        let secret = secret.map_err(|error| error.to_string())??;
+        let secret = tokio::task::spawn_blocking(move || secrets.read(&env, &file))
+            .await
+            .map_err(|error| error.to_string())??;
 
         let base = provider.issuer.trim_end_matches('/');
         let url = Url::parse(&format!("{base}/.well-known/openid-configuration"));
-        let discovery = self.http.get(url.map_err(|e| e.to_string())?).await;
-        let discovery =
-            discovery.map_err(|why| format!("its configuration cannot be read: {why}"))?;
+        let discovery = self
+            .http
+            .get(url.map_err(|e| e.to_string())?)
+            .await
+            .map_err(|why| format!("its configuration cannot be read: {why}"))?;
         match discovery.get("issuer").and_then(Value::as_str) {
             Some(issuer) if issuer == provider.issuer => {}
             Some(issuer) if issuer.contains("{tenantid}") => {
@@ -221,8 +226,11 @@ impl Providers {
             None => return Err("its configuration names no issuer".to_owned()),
         }
 
-        let key_set = self.http.get(endpoint(&discovery, "jwks_uri")?).await;
-        let key_set = key_set.map_err(|why| format!("its keys cannot be read: {why}"))?;
+        let key_set = self
+            .http
+            .get(endpoint(&discovery, "jwks_uri")?)
+            .await
+            .map_err(|why| format!("its keys cannot be read: {why}"))?;
         // A provider that signs with the client secret may publish no keys.
         let keys = key_set.get("keys").and_then(Value::as_array);
         Ok(Configuration {
@@ -270,8 +278,7 @@ impl Providers {
         if basic && supports("client_secret_post") && response.refuses_client() {
             response = self.http.send(request(false)?).await?;
         }
-        let tokens = response.object();
-        tokens.map_err(|why| format!("it did not accept the code: {why}"))
+        response.object().map_err(|why| format!("it did not accept the code: {why}"))
     }
 
     /// Fetches the user info, which always has a subject.

@@ -87,8 +87,7 @@ impl Passwords {
     ) -> Result<T, Status> {
         let busy = || errors::overloaded("overloaded_logins", Duration::from_secs(1));
         let _queued = self.queued.try_acquire().map_err(|_| busy())?;
-        let turn = self.running.clone().acquire_owned().await;
-        let turn = turn.map_err(|_| busy())?;
+        let turn = self.running.clone().acquire_owned().await.map_err(|_| busy())?;
         // The thread holds the permit, because it keeps running if the caller disconnects.
         let done = tokio::task::spawn_blocking(move || {
             let _turn = turn;

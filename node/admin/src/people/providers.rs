@@ -92,8 +92,8 @@ fn validate(api: &ApiContext, given: &LoginProvider) -> Result<LoginProvider, St
             &format!("expected at most {AUDIENCES_PER_PROVIDER} audiences"),
         ));
     }
-    let audiences = given.trusted_audiences.iter();
-    let audiences = audiences.map(|audience| filled("trusted_audiences", audience));
+    let audiences =
+        given.trusted_audiences.iter().map(|audience| filled("trusted_audiences", audience));
     let rules = given.rules.iter().enumerate().map(|(at, rule)| -> Result<_, Status> {
         let field = |name: &str| format!("rules[{at}].{name}");
         let place = fields::place(&rule.workspace);
@@ -135,8 +135,7 @@ fn check_rules(
             sojourn_node_runtime::workspaces::require_open(api, &rule.workspace)?;
         }
         let permissions = state.profile(&rule.workspace, &rule.profile);
-        let usable = permissions.filter(|p| !p.is_empty() && p.without(limit).is_empty());
-        let permissions = usable.ok_or_else(|| {
+        let permissions = permissions.filter(|p| !p.is_empty() && p.without(limit).is_empty()).ok_or_else(|| {
             let why = "expected admin, standard, developer, or another profile with at most the permissions of admin";
             invalid_field(&format!("provider.rules[{at}].profile"), why)
         })?;
@@ -200,8 +199,7 @@ pub(crate) async fn put(
         |p: &LoginProvider| [&p.issuer, &p.secret_env, &p.secret_file].map(String::clone);
     if named(&api.catalog.access(), &provider.name).map(connection) != Some(connection(&provider)) {
         let secrets = api.catalog.secrets(EVERYWHERE);
-        let checked = within(call, service.logins.providers.check(&provider, secrets)).await;
-        checked.map_err(|why| {
+        within(call, service.logins.providers.check(&provider, secrets)).await.map_err(|why| {
             refused("provider_failed", format!("the provider was not saved: {why}"))
         })?;
     }

@@ -168,8 +168,10 @@ impl Record {
 fn describe(state: &AccessState, grant: &v1::Grant) -> v1::PersonGrant {
     let external = grant.profile == EXTERNAL;
     let permissions = state.granted(grant);
-    let built_in = BUILT_IN.iter().map(|profile| profile.name);
-    let mut names = built_in.chain(state.custom_profiles().map(|profile| profile.name.as_str()));
+    let mut names = BUILT_IN
+        .iter()
+        .map(|profile| profile.name)
+        .chain(state.custom_profiles().map(|profile| profile.name.as_str()));
     let equal = external
         .then(|| names.find(|name| state.profile(&grant.workspace, name) == Some(permissions)))
         .flatten();

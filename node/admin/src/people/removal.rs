@@ -279,8 +279,8 @@ pub(crate) async fn remove(
     let removed = commit(service, call, |state, change| {
         let removal = Removal::plan(state, &call.caller, request)?;
         removal.prepare(state, change, &call.caller, request.revoke_tokens)
-    });
-    let removed = removed.await?;
+    })
+    .await?;
     let mut response = removed.result;
     let ended = checked.offboarding.unwrap_or_default();
     response.unconfirmed_nodes = removed.unconfirmed;

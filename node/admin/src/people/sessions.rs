@@ -34,8 +34,11 @@ pub(super) fn last_use(session: &Credential) -> i64 {
 /// A person's unexpired sessions.
 pub(super) fn of(state: &AccessState, person: u64) -> Vec<&Credential> {
     let now = clock::wall().0;
-    let all = state.credentials_of(person).map(|found| &**found);
-    all.filter(|session| expiry(session).is_none_or(|at| at > now)).collect()
+    state
+        .credentials_of(person)
+        .map(|found| &**found)
+        .filter(|session| expiry(session).is_none_or(|at| at > now))
+        .collect()
 }
 
 /// A person's sessions, newest first.

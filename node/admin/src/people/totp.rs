@@ -17,14 +17,16 @@ fn random_base32(length: usize) -> String {
     // A secret must not be reproducible.
     #[allow(clippy::disallowed_methods)]
     let mut rng = rand::rng();
-    let chars = (0..length).map(|_| char::from(BASE32[rng.random_range(0..BASE32.len())]));
-    chars.collect()
+    (0..length).map(|_| char::from(BASE32[rng.random_range(0..BASE32.len())])).collect()
 }
 
 /// Removes the spaces and hyphens that make a code readable, and ignores letter case.
 fn compact(typed: &str) -> String {
-    let kept = typed.chars().filter(|c| !c.is_whitespace() && *c != '-');
-    kept.map(|c| c.to_ascii_uppercase()).collect()
+    typed
+        .chars()
+        .filter(|c| !c.is_whitespace() && *c != '-')
+        .map(|c| c.to_ascii_uppercase())
+        .collect()
 }
 
 /// Generates a key, in base32.
@@ -73,8 +75,10 @@ pub(super) fn step_of(key: &[u8], typed: &str, now: i64) -> Option<i64> {
 
 /// Generates a recovery code, such as `abcd-efgh-ijkl-mnop`.
 pub(super) fn generate_recovery_code() -> String {
-    let groups = (0..RECOVERY_CHARS / 4).map(|_| random_base32(4).to_ascii_lowercase());
-    groups.collect::<Vec<_>>().join("-")
+    (0..RECOVERY_CHARS / 4)
+        .map(|_| random_base32(4).to_ascii_lowercase())
+        .collect::<Vec<_>>()
+        .join("-")
 }
 
 /// The form in which a recovery code is stored.

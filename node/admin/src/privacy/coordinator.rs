@@ -73,8 +73,10 @@ pub(super) async fn update(
         let has_changed = !updates.is_empty() || !entry.lift.is_empty();
         Ok(has_changed.then(|| Change::Erasure(ErasureChange { updates, ..entry })))
     };
-    let changed = api.catalog.change_unviewed("sojourn", limits::DEADLINE, prepare);
-    changed.await.map_err(errors::not_changed)
+    api.catalog
+        .change_unviewed("sojourn", limits::DEADLINE, prepare)
+        .await
+        .map_err(errors::not_changed)
 }
 
 fn ids_of(erasures: &[Erasure]) -> Vec<String> {
@@ -157,12 +159,19 @@ pub(super) async fn sweep_shards(service: PrivacyService) {
 /// Removes the responses that the reasons of disabled endpoints quote.
 async fn unquote_endpoints(api: &PrivacyService, workspace: &str) -> Result<(), Status> {
     let next = |state: &CatalogState| {
-        let own = state.endpoints.values().filter(|e| e.workspace == workspace);
-        own.filter_map(quotes::unquoted).map(Change::PutEndpoint).next()
+        state
+            .endpoints
+            .values()
+            .filter(|e| e.workspace == workspace)
+            .filter_map(quotes::unquoted)
+            .map(Change::PutEndpoint)
+            .next()
     };
     while next(&api.catalog.state()).is_some() {
-        let changed = api.catalog.change("sojourn", limits::DEADLINE, |state| Ok(next(state)));
-        changed.await.map_err(errors::not_changed)?;
+        api.catalog
+            .change("sojourn", limits::DEADLINE, |state| Ok(next(state)))
+            .await
+            .map_err(errors::not_changed)?;
     }
     Ok(())
 }

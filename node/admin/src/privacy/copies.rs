@@ -50,8 +50,10 @@ pub(super) async fn erase_events(
     let (changes, doubtful) = reading(move || Ok(state.hook_data.plan_erasure(&erasures))).await?;
     if !changes.is_empty() {
         let prepare = |_: &CatalogState| Ok(Some(Change::HookData(HookDataChanges { changes })));
-        let changed = api.catalog.change_unviewed("sojourn", limits::DEADLINE, prepare);
-        changed.await.map_err(errors::not_changed)?;
+        api.catalog
+            .change_unviewed("sojourn", limits::DEADLINE, prepare)
+            .await
+            .map_err(errors::not_changed)?;
     }
     Ok(doubtful)
 }
@@ -70,8 +72,9 @@ fn is_named_after(person: &Person, workspace: &str, field: &v1::SignalField, unt
 pub(super) fn forget_fields(api: &PrivacyService, erasures: &[Erasure]) {
     let mut workspaces = BTreeMap::new();
     for erasure in erasures {
-        let entry = workspaces.entry(erasure.workspace.as_str());
-        let (people, until) = entry.or_insert_with(|| (Person::new(&erasure.workspace), 0));
+        let (people, until) = workspaces
+            .entry(erasure.workspace.as_str())
+            .or_insert_with(|| (Person::new(&erasure.workspace), 0));
         people.extend(&erasure.terms, &erasure.addresses);
         *until = erasure.removed_at.max(erasure.erased_at).max(*until);
     }

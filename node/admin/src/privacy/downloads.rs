@@ -32,8 +32,7 @@ pub(super) async fn set_settings(
     let restricted = request.restricted;
     let text = restricted.then(|| "restricted".to_owned());
     let prepare = |state: &CatalogState| Ok(settings::change(state, space, SETTING, text));
-    let changed = api.catalog.change_unviewed(by, call.left(), prepare).await;
-    changed.map_err(errors::not_changed)?;
+    api.catalog.change_unviewed(by, call.left(), prepare).await.map_err(errors::not_changed)?;
     Ok(v1::DownloadSettings { restricted })
 }
 

@@ -17,8 +17,8 @@ pub(super) async fn read(
     request: v1::ReadErasureListRequest,
 ) -> Result<v1::ErasureList, Status> {
     reading(move || {
-        let list = sojourn_formats::read_identifiers(&request);
-        list.map_err(|why| errors::invalid_field("file", why))
+        sojourn_formats::read_identifiers(&request)
+            .map_err(|why| errors::invalid_field("file", why))
     })
     .await
 }
@@ -103,8 +103,7 @@ fn judge(
     let by_address = || {
         let address = address_of(&subject.identifier)?;
         let hashes = super::records::hashes(&state, subject.workspace, &address);
-        let mut each = hashes.iter();
-        each.find_map(|hash| state.erasures.of_address(hash).next())
+        hashes.iter().find_map(|hash| state.erasures.of_address(hash).next())
     };
     let by_key = state.erasures.of_record(&subject.id()).next();
     match by_key.or_else(by_address) {

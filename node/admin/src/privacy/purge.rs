@@ -70,9 +70,10 @@ pub(super) async fn clear_memory(service: PrivacyService) {
             }
         }
         // This includes erasures that have just settled, because a node that was behind may have sent the names again.
-        let changed = cleared.symmetric_difference(&current);
-        let changed: Vec<Erasure> =
-            changed.filter_map(|(id, _)| api.catalog.state().erasures.get(id)).collect();
+        let changed: Vec<Erasure> = cleared
+            .symmetric_difference(&current)
+            .filter_map(|(id, _)| api.catalog.state().erasures.get(id))
+            .collect();
         copies::forget_fields(api, &changed);
         cleared = current;
         tokio::time::sleep(TICK).await;
@@ -168,16 +169,20 @@ async fn report(api: &PrivacyService, erasures: &[Erasure], change: String) -> R
 async fn purge(api: &PrivacyService, erasures: &[Erasure]) -> Result<(), String> {
     refuse_copies(&api.privacy.dir)?;
     let dir = api.privacy.dir.clone();
-    let deleted = tokio::task::spawn_blocking(move || removed::delete(&dir)).await;
-    let deleted = deleted.unwrap_or_else(|error| Err(error.into()));
+    let deleted = tokio::task::spawn_blocking(move || removed::delete(&dir))
+        .await
+        .unwrap_or_else(|error| Err(error.into()));
     deleted.map_err(|error| format!("cannot delete {}: {error}", removed::SET_ASIDE))?;
     let history = api.privacy.history.clone();
     let until = Instant::now() + CATCH_UP;
     let replicas = api.shards.all();
     for replica in &replicas {
-        let positions =
-            erasures.iter().filter_map(|e| e.positions.get(usize::from(replica.number)));
-        let position = positions.max().copied().unwrap_or(0);
+        let position = erasures
+            .iter()
+            .filter_map(|e| e.positions.get(usize::from(replica.number)))
+            .max()
+            .copied()
+            .unwrap_or(0);
         if !to_owner::applied(replica, position, until).await {
             return Err(format!("its replica of shard {} is still catching up", replica.number));
         }

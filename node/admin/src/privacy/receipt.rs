@@ -11,8 +11,7 @@ use tonic::{Code, Status};
 
 /// An erasure of a workspace, or `NOT_FOUND`.
 pub(crate) fn find(state: &CatalogState, workspace: &str, id: &str) -> Result<Erasure, Status> {
-    let found = state.erasures.get(id).filter(|e| e.workspace == workspace);
-    found.ok_or_else(|| {
+    state.erasures.get(id).filter(|e| e.workspace == workspace).ok_or_else(|| {
         let text = format!(
             "workspace {workspace} has no such erasure; list them with `sojourn customer erasures`"
         );
@@ -150,8 +149,11 @@ pub(crate) fn of(privacy: &Privacy, erasure: &Erasure, cluster: &ClusterState) -
         _ if !todo.is_empty() && erasure.confirmed_at == 0 => ErasureState::ActionNeeded,
         _ => ErasureState::Complete,
     };
-    let recorded = erasure.locations.iter().map(|location| location.recorded_at);
-    let completed_at = recorded.fold(erasure.settled_at.max(erasure.confirmed_at), i64::max);
+    let completed_at = erasure
+        .locations
+        .iter()
+        .map(|location| location.recorded_at)
+        .fold(erasure.settled_at.max(erasure.confirmed_at), i64::max);
     let locations = erasure.locations.iter().map(|location| v1::ErasureLocation {
         place: location.place.clone(),
         recorded_at: time(location.recorded_at),

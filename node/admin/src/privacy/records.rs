@@ -90,8 +90,12 @@ fn extend(list: &mut Vec<String>, more: &[String]) {
 
 /// The hashes of an address, and of each spelling of it that the suppression list has.
 pub(super) fn hashes(state: &CatalogState, workspace: &str, address: &str) -> Vec<String> {
-    let listed = state.suppressions_of(workspace, address).into_iter().map(|entry| entry.address);
-    let forms = listed.chain(state.listed_form(workspace, address)).chain([address.to_owned()]);
+    let forms = state
+        .suppressions_of(workspace, address)
+        .into_iter()
+        .map(|entry| entry.address)
+        .chain(state.listed_form(workspace, address))
+        .chain([address.to_owned()]);
     let hash =
         |form: String| if is_hashed(&form) { form } else { hashed_address(workspace, &form) };
     forms.map(hash).collect()
@@ -118,9 +122,11 @@ pub(super) fn absorb(erasure: &mut Erasure, found: &Found, state: &CatalogState)
         erasure.was_unlinked |= record.was_unlinked;
         extend(&mut erasure.addresses, &record.addresses);
         extend(&mut erasure.destinations, &record.destinations);
-        let spellings =
-            record.readable.iter().flat_map(|address| hashes(state, &erasure.workspace, address));
-        let spellings: Vec<String> = spellings.collect();
+        let spellings: Vec<String> = record
+            .readable
+            .iter()
+            .flat_map(|address| hashes(state, &erasure.workspace, address))
+            .collect();
         extend(&mut erasure.addresses, &spellings);
         // A merged record keeps its history, but consent is on the record that it points to.
         let customer = way(found, id).pop().unwrap_or(record);
@@ -230,8 +236,8 @@ pub(super) async fn erase(
     found: &Found,
 ) -> Result<(), Status> {
     for id in due(found, erasure.at) {
-        let passed = found.values().flat_map(|record| &record.passed);
-        let passed = passed.filter(|signal| signal.record == *id);
+        let passed =
+            found.values().flat_map(|record| &record.passed).filter(|signal| signal.record == *id);
         let step = Step::Erase(EraseRecord {
             record: id.clone(),
             at: erasure.at,

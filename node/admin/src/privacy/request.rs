@@ -260,8 +260,7 @@ async fn start(
         let change = records::hide_addresses(&mut erasure, state);
         Ok(Some(Change::Erasure(ErasureChange { request: Some(erasure.clone()), ..change })))
     };
-    let stored = api.catalog.change_unviewed(&by, call.left(), prepare).await;
-    stored.map_err(errors::not_changed)?;
+    api.catalog.change_unviewed(&by, call.left(), prepare).await.map_err(errors::not_changed)?;
     api.privacy.requested.notify_one();
     Ok(erasure)
 }
@@ -277,8 +276,8 @@ pub(crate) async fn confirm(
     let reason = required("reason", &request.reason, REASON_BYTES)?;
     receipt::find(&api.catalog.state(), space, &request.id)?;
     let prepare = |state: &CatalogState| {
-        let found = receipt::find(state, space, &request.id);
-        let mut erasure = found.map_err(|status| status.message().to_owned())?;
+        let mut erasure = receipt::find(state, space, &request.id)
+            .map_err(|status| status.message().to_owned())?;
         match receipt::of(&api.privacy, &erasure, &state.cluster).state() {
             v1::ErasureState::ActionNeeded => {}
             v1::ErasureState::Complete => return Ok(None),
@@ -290,16 +289,18 @@ pub(crate) async fn confirm(
         }
         erasure.confirmed_at = clock::wall().0;
         erasure.confirmed = Some(v1::By { actor: by.to_owned(), reason: reason.to_owned() });
-        let unreachable = erasure.locations.iter().filter(|l| l.recorded_at == 0);
-        let forgotten = unreachable.filter(|_| request.forget_locations);
+        let forgotten = erasure
+            .locations
+            .iter()
+            .filter(|l| l.recorded_at == 0)
+            .filter(|_| request.forget_locations);
         Ok(Some(Change::Erasure(ErasureChange {
             forget_locations: forgotten.map(|location| location.place.clone()).collect(),
             confirm: Some(erasure),
             ..Default::default()
         })))
     };
-    let stored = api.catalog.change_unviewed(by, call.left(), prepare).await;
-    stored.map_err(errors::not_changed)?;
+    api.catalog.change_unviewed(by, call.left(), prepare).await.map_err(errors::not_changed)?;
     let state = api.catalog.state();
     Ok(receipt::of(&api.privacy, &receipt::find(&state, space, &request.id)?, &state.cluster))
 }

@@ -115,7 +115,6 @@ async fn change(
             settings::change(state, space, setting, text)
         })
     };
-    let changed = api.catalog.change_unviewed(by, call.left(), prepare).await;
-    changed.map_err(errors::not_changed)?;
+    api.catalog.change_unviewed(by, call.left(), prepare).await.map_err(errors::not_changed)?;
     Ok(policy(&api.catalog.state(), space, setting))
 }

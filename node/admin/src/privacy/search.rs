@@ -95,9 +95,12 @@ pub(super) async fn here(
                     found.records.push(record);
                 }
             }
-            let records = erasure.records.iter().filter_map(|id| RecordId::parse(id));
-            let records: Vec<RecordId> =
-                records.filter(|id| shards.of(id.hash) == shard.number).collect();
+            let records: Vec<RecordId> = erasure
+                .records
+                .iter()
+                .filter_map(|id| RecordId::parse(id))
+                .filter(|id| shards.of(id.hash) == shard.number)
+                .collect();
             let before = found.remains;
             let searched = search(
                 &shard,

@@ -152,11 +152,14 @@ impl<'a> Subject<'a> {
         let erased_holders = self.erased_holders();
         let holder_erased_at = erased_holders.iter().map(|erasure| erasure.at).max();
         let separate = separate(&candidates, &identities, &erased_holders);
-        let named = candidates.iter().find(|one| one.record.relation() == RecordMatch::Key);
-        let named = named.and_then(|one| identities.get(&name(&one.record)));
+        let named = candidates
+            .iter()
+            .find(|one| one.record.relation() == RecordMatch::Key)
+            .and_then(|one| identities.get(&name(&one.record)));
         let is_rival = |record: &FoundRecord| {
-            let both = named.zip(identities.get(&name(record)));
-            both.is_some_and(|(named, own)| own.apart.iter().any(|key| named.owned.contains(key)))
+            named
+                .zip(identities.get(&name(record)))
+                .is_some_and(|(named, own)| own.apart.iter().any(|key| named.owned.contains(key)))
         };
         let mut selection =
             Selection { signals: found.signals, is_partial, ..Selection::default() };
@@ -215,10 +218,10 @@ impl<'a> Subject<'a> {
         };
         let state = self.api.catalog.state();
         let hashes = records::hashes(&state, self.workspace, &address);
-        let latest = hashes
+        hashes
             .iter()
-            .flat_map(|hash| state.erasures.of_address(hash).take(CUSTOMERS_PER_ADDRESS));
-        latest.collect()
+            .flat_map(|hash| state.erasures.of_address(hash).take(CUSTOMERS_PER_ADDRESS))
+            .collect()
     }
 
     /// The customer whose key the identifier is, or with whom it is linked.
@@ -316,8 +319,11 @@ impl<'a> Subject<'a> {
 impl Selection {
     /// How many customers carry the identifier but are not covered.
     pub fn left_out(&self) -> usize {
-        let possible = self.records.iter().filter(|one| one.relation() == RecordMatch::Possible);
-        possible.filter(|one| !one.covered).count()
+        self.records
+            .iter()
+            .filter(|one| one.relation() == RecordMatch::Possible)
+            .filter(|one| !one.covered)
+            .count()
     }
 
     pub fn notes(&self) -> Vec<String> {
@@ -331,8 +337,11 @@ impl Selection {
 
     fn names(&self, relation: RecordMatch) -> String {
         let mut all = self.records.iter().filter(|one| one.relation() == relation);
-        let first = all.by_ref().take(NAMED_IN_ERROR);
-        let first: Vec<String> = first.map(|one| format!("{} ({})", name(one), one.why)).collect();
+        let first: Vec<String> = all
+            .by_ref()
+            .take(NAMED_IN_ERROR)
+            .map(|one| format!("{} ({})", name(one), one.why))
+            .collect();
         let more = all.next().map_or("", |_| " and more");
         format!("{}{more}", first.join(", "))
     }
@@ -365,16 +374,19 @@ fn separate(
         Some((one, member))
     });
     let (certain, members): (Vec<_>, Vec<_>) = each.unzip();
-    let others = certain.iter().zip(&members).filter(|(_, member)| !member.is_named);
-    let reasons = others.filter_map(|(one, member)| {
-        let mut later = erased_holders.iter().filter(|erasure| one.since < erasure.at);
-        let has_lost_one = later.any(|erasure| match erasure.terms.is_empty() {
-            // The kind of key is unknown, so spare the member if the request has another record to cover.
-            true => member.is_person() && members.iter().any(|other| other.is_named),
-            false => differs_from(member.identity, &Person::erased_by(erasure)),
-        });
-        Some((one.id.clone(), member.why_separate(&members, has_lost_one)?))
-    });
+    let reasons = certain.iter().zip(&members).filter(|(_, member)| !member.is_named).filter_map(
+        |(one, member)| {
+            let has_lost_one =
+                erased_holders.iter().filter(|erasure| one.since < erasure.at).any(|erasure| {
+                    match erasure.terms.is_empty() {
+                        // The kind of key is unknown, so spare the member if the request has another record to cover.
+                        true => member.is_person() && members.iter().any(|other| other.is_named),
+                        false => differs_from(member.identity, &Person::erased_by(erasure)),
+                    }
+                });
+            Some((one.id.clone(), member.why_separate(&members, has_lost_one)?))
+        },
+    );
     reasons.collect()
 }
 

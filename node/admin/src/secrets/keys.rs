@@ -44,12 +44,14 @@ pub(crate) async fn shared(
     let me = api.membership.me;
     let names = api.topology.cluster().names();
     let this_node = names.node(me);
-    let keyring = api.catalog.secret_keys().load();
-    let keyring =
-        keyring.map_err(|why| refused(format!("{this_node} cannot encrypt secrets: {why}")))?;
+    let keyring = api
+        .catalog
+        .secret_keys()
+        .load()
+        .map_err(|why| refused(format!("{this_node} cannot encrypt secrets: {why}")))?;
     let (state, id) = (api.catalog.state(), keyring.current_id());
-    let others = state.cluster.present().map(|node| node.id);
-    let others: Vec<u64> = others.filter(|node| *node != me).collect();
+    let others: Vec<u64> =
+        state.cluster.present().map(|node| node.id).filter(|node| *node != me).collect();
     let reachable = &api.owners.others();
     let ask = |node: u64| async move {
         if !reachable.contains(&node) {
@@ -94,13 +96,12 @@ pub(super) async fn create(
             let why = "the cluster has several nodes; give them all the same `secrets.key_file`";
             return Err(why.to_owned());
         }
-        let path = blocking::in_place(|| catalog.secret_keys().create());
-        let path = path.map_err(|error| format!("cannot create a key: {error}"))?;
+        let path = blocking::in_place(|| catalog.secret_keys().create())
+            .map_err(|error| format!("cannot create a key: {error}"))?;
         file = path.display().to_string();
         Ok(None)
     };
-    let created = catalog.change_unviewed(by, call.left(), create);
-    created.await.map_err(errors::not_changed)?;
+    catalog.change_unviewed(by, call.left(), create).await.map_err(errors::not_changed)?;
     Ok(v1::CreateSecretsKeyResponse { file })
 }
 
@@ -117,13 +118,11 @@ pub(super) async fn rekey(
     // A node that has just become the owner may not have applied every secret yet, so this goes through the log.
     let mut scopes = BTreeSet::new();
     let collect = |state: &CatalogState| {
-        let outdated = state.secrets.all();
-        let outdated = outdated.filter(|secret| !keyring.is_current(&secret.sealed));
+        let outdated = state.secrets.all().filter(|secret| !keyring.is_current(&secret.sealed));
         scopes.extend(outdated.map(|secret| secret.workspace.clone()));
         Ok(None)
     };
-    let collected = catalog.change_unviewed(by, call.left(), collect);
-    collected.await.map_err(errors::not_changed)?;
+    catalog.change_unviewed(by, call.left(), collect).await.map_err(errors::not_changed)?;
     for scope in &scopes {
         let prepare = |state: &CatalogState| {
             let mut secrets = Vec::new();
@@ -141,8 +140,7 @@ pub(super) async fn rekey(
             let has_any = !secrets.is_empty();
             Ok(has_any.then(|| change(scope, Step::Rekey(SealedSecrets { secrets }))))
         };
-        let changed = catalog.change_unviewed(by, call.left(), prepare);
-        changed.await.map_err(errors::not_changed)?;
+        catalog.change_unviewed(by, call.left(), prepare).await.map_err(errors::not_changed)?;
     }
     response.encrypted += crate::people::reseal(&service.api, call, &keyring).await?;
     let access = catalog.access();

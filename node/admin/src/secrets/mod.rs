@@ -110,8 +110,11 @@ impl SecretsService {
             }
             Ok(Some(change(scope, step)))
         };
-        let changed = self.api.catalog.change_unviewed(by, call.left(), prepare);
-        changed.await.map_err(errors::not_changed)?;
+        self.api
+            .catalog
+            .change_unviewed(by, call.left(), prepare)
+            .await
+            .map_err(errors::not_changed)?;
         let mut all = self.describe(scope).into_iter();
         Ok(all.find(|secret| secret.name == name).unwrap_or_default())
     }
@@ -142,8 +145,11 @@ impl SecretsService {
             removed = true;
             Ok(Some(change(scope, Step::Remove(name.to_owned()))))
         };
-        let changed = self.api.catalog.change_unviewed(by, call.left(), prepare);
-        changed.await.map_err(errors::not_changed)?;
+        self.api
+            .catalog
+            .change_unviewed(by, call.left(), prepare)
+            .await
+            .map_err(errors::not_changed)?;
         Ok(v1::RemoveSecretResponse { removed })
     }
 

@@ -9,8 +9,10 @@ use sojourn_proto::v1::{self, SecretUse};
 use std::collections::BTreeMap;
 
 fn endpoints(state: &CatalogState, scope: &str) -> impl Iterator<Item = v1::Endpoint> {
-    let all = state.endpoints.values();
-    all.filter(move |stored| stored.workspace == scope)
+    state
+        .endpoints
+        .values()
+        .filter(move |stored| stored.workspace == scope)
         .map(|stored| v1::Endpoint::decode(&*stored.endpoint).unwrap_or_default())
 }
 

@@ -53,10 +53,7 @@ impl WorkspacesService {
         let records = names
             .iter()
             .filter(|name| has_access(&call, &state, name))
-            .map(|name| {
-                let record = state.workspaces.get(name).cloned();
-                record.unwrap_or_else(|| with_defaults(name))
-            })
+            .map(|name| state.workspaces.get(name).cloned().unwrap_or_else(|| with_defaults(name)))
             .filter(|record| request.include_deleted || !is_closed(record));
         Ok(v1::ListWorkspacesResponse { workspaces: records.collect() })
     }

@@ -75,8 +75,7 @@ fn line(field: &str, text: &str) -> Result<String, Status> {
 
 fn time_zone(name: &str) -> Result<String, Status> {
     let zone = sojourn_journey::reading::zone(name.trim()).ok();
-    let known = zone.as_ref().and_then(TimeZone::iana_name);
-    known.map(str::to_owned).ok_or_else(|| {
+    zone.as_ref().and_then(TimeZone::iana_name).map(str::to_owned).ok_or_else(|| {
         let expected = "expected an IANA time zone, such as Europe/Amsterdam or UTC";
         invalid_field("settings.time_zone", expected)
     })
@@ -102,9 +101,12 @@ fn locale(tag: &str) -> Result<String, Status> {
 }
 
 fn company(details: &v1::Company) -> Result<v1::Company, Status> {
-    let lines = details.address.trim().lines();
-    let lines = lines.map(|text| line("settings.company.address", text));
-    let lines = lines.collect::<Result<Vec<_>, _>>()?;
+    let lines = details
+        .address
+        .trim()
+        .lines()
+        .map(|text| line("settings.company.address", text))
+        .collect::<Result<Vec<_>, _>>()?;
     if lines.len() > limits::ADDRESS_LINES {
         let expected = format!("expected at most {} lines", limits::ADDRESS_LINES);
         return Err(invalid_field("settings.company.address", expected));

@@ -21,21 +21,23 @@ pub(super) fn ceilings(
     workspace: &str,
     now: Time,
 ) -> Vec<(Subject, Count)> {
-    let spaces = view.workspace(workspace).into_iter();
-    let journeys = spaces.flat_map(|space| space.journeys.values());
-    let full = journeys.filter(|j| !j.deleted).filter_map(|journey| {
-        let open = journey.open_versions().flat_map(|v| &v.compiled);
-        let days = open.flat_map(|compiled| {
-            [now, Time(now.0 - AFTER_MIDNIGHT.0)]
-                .map(|day| state.entry_caps.today(workspace, compiled, day))
+    let full = view
+        .workspace(workspace)
+        .into_iter()
+        .flat_map(|space| space.journeys.values())
+        .filter(|j| !j.deleted)
+        .filter_map(|journey| {
+            let days = journey.open_versions().flat_map(|v| &v.compiled).flat_map(|compiled| {
+                [now, Time(now.0 - AFTER_MIDNIGHT.0)]
+                    .map(|day| state.entry_caps.today(workspace, compiled, day))
+            });
+            let refusing = days.flatten().filter(|rule| rule.has_refused);
+            let count = Count {
+                count: refusing.map(|rule| rule.taken.max(1) as u64).max()?,
+                unverified: false,
+            };
+            Some(((AlertKind::Ceiling, journey.name.clone()), count))
         });
-        let refusing = days.flatten().filter(|rule| rule.has_refused);
-        let count = Count {
-            count: refusing.map(|rule| rule.taken.max(1) as u64).max()?,
-            unverified: false,
-        };
-        Some(((AlertKind::Ceiling, journey.name.clone()), count))
-    });
     full.collect()
 }
 

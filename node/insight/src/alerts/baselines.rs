@@ -60,8 +60,7 @@ pub(super) fn note_overrides(
     }
     increases.retain(|one| one.at > now - micros(OVERRIDES_PERIOD_MAX_SECONDS));
     increases.drain(..increases.len().saturating_sub(INCREASES));
-    let recent = increases.iter().filter(|one| one.at > now - period);
-    recent.map(|one| one.amount).sum()
+    increases.iter().filter(|one| one.at > now - period).map(|one| one.amount).sum()
 }
 
 #[cfg(test)]

@@ -11,15 +11,15 @@ const DROPPED_FOR: Span = Span::from_seconds(86_400);
 
 /// A count of one for each such broadcast. The subject is the name of its journey.
 pub(super) fn stopped(state: &CatalogState, workspace: &str, now: Time) -> Vec<(Subject, Count)> {
-    let all = state.broadcasts.of(workspace).filter(|b| b.needs_attention);
-    let counts = all.filter_map(|broadcast| {
-        let kind = match broadcast.ended_at {
-            None => AlertKind::Ceiling,
-            Some(at) if now < Time(at).plus(DROPPED_FOR) => AlertKind::Late,
-            Some(_) => return None,
-        };
-        let count = Count { count: 1, unverified: false };
-        Some(((kind, journey_name(&broadcast.name)), count))
-    });
+    let counts =
+        state.broadcasts.of(workspace).filter(|b| b.needs_attention).filter_map(|broadcast| {
+            let kind = match broadcast.ended_at {
+                None => AlertKind::Ceiling,
+                Some(at) if now < Time(at).plus(DROPPED_FOR) => AlertKind::Late,
+                Some(_) => return None,
+            };
+            let count = Count { count: 1, unverified: false };
+            Some(((kind, journey_name(&broadcast.name)), count))
+        });
     counts.collect()
 }

@@ -123,8 +123,8 @@ enum Health {
 fn health(api: &ApiContext, workspace: &str, target: &Target) -> Health {
     let known = match target {
         Target::Endpoint(name) => {
-            let mut states = api.endpoints.states(workspace).into_iter();
-            let state = states.find(|state| state.name == *name);
+            let state =
+                api.endpoints.states(workspace).into_iter().find(|state| state.name == *name);
             state.map(|s| (s.disabled || s.failing_since.is_some(), s.done))
         }
         Target::Relay => {

@@ -80,8 +80,7 @@ impl Content {
     /// The request for an endpoint.
     pub(crate) fn notice(&self, id: &str, to: &AlertRecipient) -> Notice {
         let fill = |value: &String| Value::from(value.replace(TEXT, &self.text));
-        let inputs = to.inputs.iter();
-        let mut call: Map<_, _> = inputs.map(|(k, v)| (k.clone(), fill(v))).collect();
+        let mut call: Map<_, _> = to.inputs.iter().map(|(k, v)| (k.clone(), fill(v))).collect();
         if !to.operation.is_empty() {
             call.insert("operation".to_owned(), to.operation.as_str().into());
         }
@@ -106,8 +105,9 @@ impl Content {
         if to.endpoint.is_empty() {
             notify::email(api, workspace, id, &to.email, &self.message).await
         } else {
-            let sent = notify::endpoint(api, workspace, &to.endpoint, &self.notice(id, to)).await;
-            sent.map_err(|failed| failed.error)
+            notify::endpoint(api, workspace, &to.endpoint, &self.notice(id, to))
+                .await
+                .map_err(|failed| failed.error)
         }
     }
 }

@@ -89,10 +89,14 @@ async fn watch((api, checks): (Arc<ApiContext>, Arc<metrics::Checks>)) {
 
 /// At least two checks fit into the shortest delay of any workspace.
 fn interval(state: &CatalogState) -> Duration {
-    let all = state.alerts.all().filter_map(|r| r.settings.as_ref());
-    let delays = all.flat_map(|s| [s.fire_after_seconds, s.resolve_after_seconds]);
-    let halves = delays.flatten().map(|s| Duration::from_secs(s.into()) / 2);
-    halves.fold(INTERVAL, Duration::min)
+    state
+        .alerts
+        .all()
+        .filter_map(|r| r.settings.as_ref())
+        .flat_map(|s| [s.fire_after_seconds, s.resolve_after_seconds])
+        .flatten()
+        .map(|s| Duration::from_secs(s.into()) / 2)
+        .fold(INTERVAL, Duration::min)
 }
 
 impl Checker {
@@ -128,8 +132,10 @@ impl Checker {
             if change.is_some() {
                 // This node's copy may be behind, so decide again on the committed state.
                 let prepare = |state: &CatalogState| Ok(decide(state).0.map(Change::Alerts));
-                let changed = api.catalog.change_unviewed(ACTOR, limits::DEADLINE, prepare);
-                changed.await.map_err(errors::not_changed)?;
+                api.catalog
+                    .change_unviewed(ACTOR, limits::DEADLINE, prepare)
+                    .await
+                    .map_err(errors::not_changed)?;
             }
             self.streaks.insert(workspace.clone(), streaks);
         }

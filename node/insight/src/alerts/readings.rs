@@ -138,19 +138,23 @@ pub(crate) fn watched_signals(
     last_seen: impl Fn(&str) -> Option<i64>,
 ) -> Vec<WatchedSignal> {
     let watch = Watch::new(record, view);
-    let needed = watch.signal_types().filter(|(_, is_needed)| *is_needed);
-    let watched = needed.filter_map(|(kind, _)| {
-        let rule = watch.rule(AlertKind::Silence, kind)?;
-        let stored = record.baselines.as_ref().and_then(|b| b.signals.get(kind));
-        let cadence = stored.cloned().unwrap_or_default();
-        let period = allowed_silence(&rule, &cadence).unwrap_or(0);
-        Some(WatchedSignal {
-            r#type: kind.to_owned(),
-            last_seen: last_seen(kind).max(cadence.last_seen),
-            period_seconds: (period / SECOND).unsigned_abs(),
-            learned: rule.period_seconds == 0,
-        })
-    });
+    let watched =
+        watch.signal_types().filter(|(_, is_needed)| *is_needed).filter_map(|(kind, _)| {
+            let rule = watch.rule(AlertKind::Silence, kind)?;
+            let cadence = record
+                .baselines
+                .as_ref()
+                .and_then(|b| b.signals.get(kind))
+                .cloned()
+                .unwrap_or_default();
+            let period = allowed_silence(&rule, &cadence).unwrap_or(0);
+            Some(WatchedSignal {
+                r#type: kind.to_owned(),
+                last_seen: last_seen(kind).max(cadence.last_seen),
+                period_seconds: (period / SECOND).unsigned_abs(),
+                learned: rule.period_seconds == 0,
+            })
+        });
     watched.collect()
 }
 
@@ -187,8 +191,7 @@ fn is_running(journey: &JourneyView) -> bool {
 
 impl<'a> Watch<'a> {
     fn new(record: &'a WorkspaceAlerts, view: Option<&'a WorkspaceView>) -> Self {
-        let settings = record.settings.as_ref();
-        let rules = settings.map(|s| s.rules.as_slice()).unwrap_or_default();
+        let rules = record.settings.as_ref().map(|s| s.rules.as_slice()).unwrap_or_default();
         Watch { rules, view }
     }
 
@@ -198,8 +201,11 @@ impl<'a> Watch<'a> {
     }
 
     fn journeys(&self) -> impl Iterator<Item = &'a JourneyView> + use<'a> {
-        let all = self.view.into_iter().flat_map(|w| w.journeys.values());
-        all.map(|journey| &**journey).filter(|j| !j.deleted)
+        self.view
+            .into_iter()
+            .flat_map(|w| w.journeys.values())
+            .map(|journey| &**journey)
+            .filter(|j| !j.deleted)
     }
 
     /// The types whose cadence is learned, each with whether an active journey or a rule needs it at the moment.
@@ -216,8 +222,8 @@ impl<'a> Watch<'a> {
             }
         }
         let mut types: BTreeMap<_, _> = types.into_iter().take(limits::CATALOGUE_TYPES).collect();
-        let rules = self.rules.iter();
-        let named = rules.filter(|r| r.kind() == AlertKind::Silence && !r.subject.is_empty());
+        let named =
+            self.rules.iter().filter(|r| r.kind() == AlertKind::Silence && !r.subject.is_empty());
         types.extend(named.map(|rule| (rule.subject.as_str(), true)));
         types.into_iter()
     }

@@ -44,15 +44,13 @@ pub(super) fn effective(rules: &[AlertRule], kind: AlertKind, subject: &str) -> 
         AlertKind::Silence => subject,
         _ => subject.split_once('/').map_or(subject, |(group, _)| group),
     };
-    let find = |scope: &str| {
-        let mut rules = rules.iter();
-        rules.find(|rule| rule.kind() == kind && rule.subject == scope)
-    };
+    let find = |scope: &str| rules.iter().find(|rule| rule.kind() == kind && rule.subject == scope);
     let or = |own: u64, inherited: u64| if own > 0 { own } else { inherited };
-    let matching = ["", group, subject].into_iter().filter_map(find);
-    matching.fold(default_rule(kind), |general, rule| AlertRule {
-        threshold: or(rule.threshold, general.threshold),
-        period_seconds: or(rule.period_seconds, general.period_seconds),
-        ..rule.clone()
+    ["", group, subject].into_iter().filter_map(find).fold(default_rule(kind), |general, rule| {
+        AlertRule {
+            threshold: or(rule.threshold, general.threshold),
+            period_seconds: or(rule.period_seconds, general.period_seconds),
+            ..rule.clone()
+        }
     })
 }

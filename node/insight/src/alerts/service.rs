@@ -25,9 +25,12 @@ impl AlertsService {
         let space = workspace(&request.workspace)?;
         let state = self.api.catalog.state();
         let record = state.alerts.of(space);
-        let all = record.alerts.iter();
-        let wanted = all.filter(|alert| request.include_resolved || alert.resolved_at.is_none());
-        let mut alerts: Vec<_> = wanted.map(|alert| text::describe(&state, space, alert)).collect();
+        let mut alerts: Vec<_> = record
+            .alerts
+            .iter()
+            .filter(|alert| request.include_resolved || alert.resolved_at.is_none())
+            .map(|alert| text::describe(&state, space, alert))
+            .collect();
         alerts.sort_by_key(|alert| (alert.resolved_at.map(Reverse), Reverse(alert.id)));
         Ok(v1::ListAlertsResponse { alerts })
     }

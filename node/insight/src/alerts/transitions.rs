@@ -84,8 +84,12 @@ pub(super) fn advance(
     }
 
     let is_pending = |n: &AlertNotification| n.state() == NotificationState::Pending;
-    let resolved = record.alerts.iter().filter(|a| !a.notifications.iter().any(is_pending));
-    let mut resolved: Vec<_> = resolved.filter_map(|a| Some((a.resolved_at?, a.id))).collect();
+    let mut resolved: Vec<_> = record
+        .alerts
+        .iter()
+        .filter(|a| !a.notifications.iter().any(is_pending))
+        .filter_map(|a| Some((a.resolved_at?, a.id)))
+        .collect();
     resolved.sort_unstable();
     resolved.truncate(resolved.len().saturating_sub(limits::ALERTS_RESOLVED));
     Outcome { put, remove: resolved.into_iter().map(|(_, id)| id).collect(), streaks }
@@ -105,9 +109,13 @@ fn update(alert: &mut Alert, reading: &Reading) {
 /// Only the recipients who were told that the alert fired are told that it resolved.
 fn resolve(alert: &mut Alert, recipients: &[AlertRecipient], now: i64) {
     (alert.resolved_at, alert.recovering) = (Some(now), false);
-    let told = alert.notifications.iter().flat_map(|n| &n.recipient);
-    let told = told.filter(|to| recipients.contains(to));
-    let notifications: Vec<_> = told.map(|to| pending(to, true, now)).collect();
+    let notifications: Vec<_> = alert
+        .notifications
+        .iter()
+        .flat_map(|n| &n.recipient)
+        .filter(|to| recipients.contains(to))
+        .map(|to| pending(to, true, now))
+        .collect();
     alert.notifications.extend(notifications);
 }
 

@@ -62,8 +62,8 @@ pub(super) fn settings(
 
     for (i, mut to) in std::mem::take(&mut new.recipients).into_iter().enumerate() {
         if !old.recipients.contains(&to) {
-            let checked = check_recipient(api, workspace, view, &mut to);
-            checked.map_err(|why| invalid_field(&format!("settings.recipients[{i}]"), why))?;
+            check_recipient(api, workspace, view, &mut to)
+                .map_err(|why| invalid_field(&format!("settings.recipients[{i}]"), why))?;
         }
         if !new.recipients.contains(&to) {
             new.recipients.push(to);
@@ -104,14 +104,16 @@ fn check_subject(view: Option<&WorkspaceView>, rule: &AlertRule) -> Result<(), S
         None => (subject, None),
     };
     let journey = |name: &str| {
-        let found = view.and_then(|view| view.journeys.get(name));
-        let found = found.filter(|journey| !journey.deleted);
-        found.ok_or_else(|| format!("there is no journey {name:?}"))
+        view.and_then(|view| view.journeys.get(name))
+            .filter(|journey| !journey.deleted)
+            .ok_or_else(|| format!("there is no journey {name:?}"))
     };
     match (rule.kind(), name) {
         (AlertKind::Stalled, Some(stage)) => {
-            let versions = journey(group)?.versions.values();
-            let compiled = versions.filter_map(|version| version.compiled.as_ref().ok());
+            let compiled = journey(group)?
+                .versions
+                .values()
+                .filter_map(|version| version.compiled.as_ref().ok());
             let mut stages = compiled.flat_map(|compiled| &compiled.stages);
             if stages.any(|s| s.name == stage && s.stalled_after.is_some()) {
                 Ok(())
@@ -172,12 +174,14 @@ fn check_recipient(
         to.email = notify::check_address(&to.email)?;
         return Ok(());
     }
-    let endpoint = view.and_then(|view| view.endpoints.get(&to.endpoint));
-    let endpoint = endpoint.ok_or_else(|| notify::no_endpoint(&to.endpoint))?;
+    let endpoint = view
+        .and_then(|view| view.endpoints.get(&to.endpoint))
+        .ok_or_else(|| notify::no_endpoint(&to.endpoint))?;
     let operation = definition.and_then(|definition| definition.operation(&to.operation));
     if operation.is_some_and(|op| op.inputs.iter().any(|input| input.name == "text")) {
-        let text = to.inputs.entry("text".to_owned());
-        text.or_insert_with(|| crate::alerts::deliver::TEXT.to_owned());
+        to.inputs
+            .entry("text".to_owned())
+            .or_insert_with(|| crate::alerts::deliver::TEXT.to_owned());
     }
     let notice = Content::test(api, workspace).notice("test", to);
     notice.preview(&api.endpoints.sender(workspace, endpoint)).map(drop)

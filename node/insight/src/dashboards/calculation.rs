@@ -102,14 +102,13 @@ impl Calculation {
     }
 
     pub fn requests(&self) -> Vec<PathReportRequest> {
-        let plans = self.current.iter().chain(&self.earlier);
-        plans.map(Plan::request).collect()
+        self.current.iter().chain(&self.earlier).map(Plan::request).collect()
     }
 
     /// Builds the card from the JSON that each of its [`requests`](Calculation::requests) returned.
     pub fn result(&self, reports: &[String]) -> Result<CardResult, String> {
-        let split = reports.split_at_checked(self.current.len());
-        let (current, earlier) = split.ok_or("a report is missing")?;
+        let (current, earlier) =
+            reports.split_at_checked(self.current.len()).ok_or("a report is missing")?;
         let mut table = self.table(&self.current, current)?;
         match (&self.comparison, self.earlier.first()) {
             (Some(Ok(comparison)), Some(plan)) => {
@@ -142,8 +141,7 @@ impl Calculation {
 
     /// The card's table in one period.
     fn table(&self, plans: &[Plan], reports: &[String]) -> Result<Table, String> {
-        let tables = plans.iter().zip(reports);
-        let mut tables = tables.map(|(plan, json)| cards::table(plan, json));
+        let mut tables = plans.iter().zip(reports).map(|(plan, json)| cards::table(plan, json));
         match (&self.formula, plans.first()) {
             (Some((formula, text)), Some(plan)) => cards::combined(formula, text, plan, tables),
             _ if self.kind == Kind::Emails => {

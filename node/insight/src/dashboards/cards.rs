@@ -52,8 +52,10 @@ pub(super) fn table(plan: &Plan, json: &str) -> Result<Table, String> {
 }
 
 fn only_mode(reports: &Value) -> Result<Funnel, String> {
-    let mode = read(&key::FUNNEL, reports)?.into_iter().next();
-    mode.ok_or_else(|| "the funnel report is empty".to_owned())
+    read(&key::FUNNEL, reports)?
+        .into_iter()
+        .next()
+        .ok_or_else(|| "the funnel report is empty".to_owned())
 }
 
 /// Says what the card's period selects, and whether a filter narrows that further.

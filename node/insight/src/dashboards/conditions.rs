@@ -32,8 +32,10 @@ impl Conditions {
 
     /// The conditions in words, such as `amount at least 100, currency EUR`.
     pub fn describe(&self) -> String {
-        let each = self.0.iter();
-        let each = each.map(|(name, wanted)| format!("{} {}", short_name(name), describe(wanted)));
+        let each = self
+            .0
+            .iter()
+            .map(|(name, wanted)| format!("{} {}", short_name(name), describe(wanted)));
         Vec::from_iter(each).join(", ")
     }
 }
@@ -41,9 +43,10 @@ impl Conditions {
 /// Reads a dashboard's `exclude`.
 pub(super) fn exclusions(written: &[Value]) -> Result<Vec<Conditions>, String> {
     let read = |one: &Value| {
-        let one = Conditions::deserialize(one).ok().filter(|one| !one.is_empty());
-        let one =
-            one.ok_or("expected properties with their values, such as { event.test: true }")?;
+        let one = Conditions::deserialize(one)
+            .ok()
+            .filter(|one| !one.is_empty())
+            .ok_or("expected properties with their values, such as { event.test: true }")?;
         one.validate()?;
         if one.properties().any(|property| matches!(property, Property::Variable(_))) {
             return Err("variables belong to single cards; use event.FIELD or customer.ATTRIBUTE"

@@ -318,16 +318,19 @@ impl Card {
 
     /// The properties that the card groups by or selects events by.
     pub fn selecting_properties(&self) -> BTreeSet<Property> {
-        let groupings = self.axes().chain(self.channel.as_deref());
-        let groupings = groupings.filter_map(|name| name.parse().ok());
+        let groupings =
+            self.axes().chain(self.channel.as_deref()).filter_map(|name| name.parse().ok());
         let tested = self.all_conditions().flat_map(Conditions::properties);
         groupings.chain(tested).collect()
     }
 
     /// The same properties, and those that the card measures.
     pub fn properties(&self) -> BTreeSet<Property> {
-        let of_terms = self.terms.values().filter_map(|t| t.variable.as_deref());
-        let measured = of_terms.chain(self.variable.as_deref());
+        let measured = self
+            .terms
+            .values()
+            .filter_map(|t| t.variable.as_deref())
+            .chain(self.variable.as_deref());
         let mut all = self.selecting_properties();
         all.extend(measured.map(conditions::measured));
         all

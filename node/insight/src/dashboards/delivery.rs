@@ -106,9 +106,12 @@ impl Job {
             Ok(_) => Err("some shards are unavailable, so the numbers are incomplete".to_owned()),
             Err(status) => Err(status.message().to_owned()),
         };
-        let pending = report.deliveries.iter();
-        let pending = pending.filter(|one| one.progress == Progress::Pending);
-        let pending: Vec<String> = pending.map(|one| one.to.clone()).collect();
+        let pending: Vec<String> = report
+            .deliveries
+            .iter()
+            .filter(|one| one.progress == Progress::Pending)
+            .map(|one| one.to.clone())
+            .collect();
         let report = &report;
         let message = &message;
         let each = |to: String| async move {
@@ -189,8 +192,10 @@ impl Job {
         };
         let catalog = &self.api.catalog;
         let kind = TextKind::DashboardSchedule;
-        let changed = catalog.change_texts(kind, ACTOR, limits::DEADLINE_MAX, prepare);
-        changed.await.map_err(errors::not_changed)?;
+        catalog
+            .change_texts(kind, ACTOR, limits::DEADLINE_MAX, prepare)
+            .await
+            .map_err(errors::not_changed)?;
         Ok(edited)
     }
 
@@ -210,9 +215,11 @@ fn advance(
     error: &str,
 ) -> bool {
     let latest = schedule.latest.iter_mut();
-    let same = latest.filter(|latest| latest.due_at == report.due_at);
-    let mut deliveries = same.flat_map(|latest| &mut latest.deliveries);
-    let Some(delivery) = deliveries.find(|one| one.to == to && one.progress == from) else {
+    let Some(delivery) = latest
+        .filter(|latest| latest.due_at == report.due_at)
+        .flat_map(|latest| &mut latest.deliveries)
+        .find(|one| one.to == to && one.progress == from)
+    else {
         return false;
     };
     delivery.progress = progress;

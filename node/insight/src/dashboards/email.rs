@@ -104,16 +104,23 @@ impl Body {
 
     fn table(&mut self, card: &CardResult) {
         let blank = CardHeading::default();
-        let headings = card.rows.iter().map(|row| row.heading.as_ref());
-        let headings: Vec<&CardHeading> = headings.map(|one| one.unwrap_or(&blank)).collect();
+        let headings: Vec<&CardHeading> = card
+            .rows
+            .iter()
+            .map(|row| row.heading.as_ref())
+            .map(|one| one.unwrap_or(&blank))
+            .collect();
         let rows = selection(&headings, ROWS);
         let columns = selection(&Vec::from_iter(&card.columns), COLUMNS);
         let has_bars = card.columns.len() == 1
             || card.r#type == "time_to_convert"
             || (card.r#type == "funnel" && card.row_heading == "Step");
         let bar = |at: usize| {
-            let value = card.rows[at].cells.first().and_then(|cell| cell.value);
-            value.filter(|_| has_bars && headings[at].kind() != CardHeadingKind::Total)
+            card.rows[at]
+                .cells
+                .first()
+                .and_then(|cell| cell.value)
+                .filter(|_| has_bars && headings[at].kind() != CardHeadingKind::Total)
         };
         let longest = rows.iter().filter_map(|at| bar(*at)).fold(0.0, f64::max);
 
@@ -162,8 +169,12 @@ impl Body {
 
     fn text_table(&mut self, lines: &[Vec<String>]) {
         let width = |at: usize| {
-            let cells = lines.iter().filter_map(|line| line.get(at));
-            cells.map(|cell| cell.chars().count()).max().unwrap_or(0)
+            lines
+                .iter()
+                .filter_map(|line| line.get(at))
+                .map(|cell| cell.chars().count())
+                .max()
+                .unwrap_or(0)
         };
         let widths: Vec<usize> = (0..=COLUMNS).map(width).collect();
         for line in lines {

@@ -15,9 +15,12 @@ pub(super) fn needed(dashboard: &Dashboard, text: &str) -> Vec<Feature> {
     let file = serde_saphyr::from_str::<Value>(text).ok();
     let has_any = |keys: &[&str]| {
         file.as_ref().is_none_or(|file| {
-            let cards = file["cards"].as_array().into_iter().flatten();
-            let mut maps = cards.chain([file]);
-            maps.any(|map| keys.iter().any(|key| map.get(*key).is_some()))
+            file["cards"]
+                .as_array()
+                .into_iter()
+                .flatten()
+                .chain([file])
+                .any(|map| keys.iter().any(|key| map.get(*key).is_some()))
         })
     };
     let cards = || dashboard.cards.iter();

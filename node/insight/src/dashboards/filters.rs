@@ -32,8 +32,7 @@ pub(super) struct Selection {
 impl Selection {
     /// The filter as a `where`.
     pub fn conditions(&self) -> Value {
-        let values = self.values.iter();
-        let values = values.map(|value| Some(value).filter(|value| !value.is_empty()));
+        let values = self.values.iter().map(|value| Some(value).filter(|value| !value.is_empty()));
         json!({ self.property.to_string(): Vec::from_iter(values) })
     }
 }
@@ -107,8 +106,8 @@ impl Menu {
     ) -> Menu {
         let mut requests = Vec::new();
         for card in cards {
-            let variables = card.variables.iter();
-            let variables = variables.filter(|(name, _)| **name == filter.property.key());
+            let variables =
+                card.variables.iter().filter(|(name, _)| **name == filter.property.key());
             let config = json!({
                 "variables": Value::from_iter(variables.map(|(name, from)| (name.clone(), from.clone()))),
                 "counts": "events",

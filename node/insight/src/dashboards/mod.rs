@@ -57,8 +57,9 @@ pub(crate) fn now() -> Timestamp {
 /// The dashboard does not exist.
 pub(crate) fn saved(api: &ApiContext, workspace: &str, name: &str) -> Result<String, Status> {
     let all = api.catalog.texts(TextKind::Dashboard);
-    let text = all.get(workspace, name).map(|one| one.text.clone());
-    text.ok_or_else(|| errors::with_reason(Code::NotFound, "not_found", missing(name)))
+    all.get(workspace, name)
+        .map(|one| one.text.clone())
+        .ok_or_else(|| errors::with_reason(Code::NotFound, "not_found", missing(name)))
 }
 
 /// The message for a dashboard that does not exist.
@@ -78,8 +79,7 @@ pub(crate) async fn parse(text: String) -> Result<Dashboard, Status> {
 pub(crate) fn time_zone(api: &ApiContext, workspace: &str, dashboard: &Dashboard) -> String {
     let state = api.catalog.state();
     let of_workspace = state.workspaces.get(workspace).map(|w| &w.time_zone);
-    let mut names = dashboard.time_zone.iter().chain(of_workspace);
-    let name = names.find(|name| !name.is_empty());
+    let name = dashboard.time_zone.iter().chain(of_workspace).find(|name| !name.is_empty());
     name.map_or("UTC", String::as_str).to_owned()
 }
 
@@ -154,11 +154,13 @@ pub(crate) async fn run(
             (blank, Calculation::new(&context, card, &setting, compare))
         });
         let planned: Vec<Planned> = plans.collect();
-        let menus = filters.iter().map(|filter| {
-            let cards = calculations(&planned).filter_map(Calculation::source);
-            Menu::new(filter, &setting.workspace, cards)
-        });
-        let menus: Vec<Menu> = menus.collect();
+        let menus: Vec<Menu> = filters
+            .iter()
+            .map(|filter| {
+                let cards = calculations(&planned).filter_map(Calculation::source);
+                Menu::new(filter, &setting.workspace, cards)
+            })
+            .collect();
         Ok((planned, menus))
     });
     let (planned, menus) = planned.await?;

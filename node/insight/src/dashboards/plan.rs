@@ -60,8 +60,8 @@ pub(crate) fn check_source(api: &ApiContext, workspace: &str, card: &Card) -> Re
     let mut known: Vec<String> = card.variables.keys().cloned().collect();
     if let Some(name) = card.stages_of.as_ref().or(card.signals_of.as_ref()) {
         let journey = journeys::published(api, workspace, name).map_err(message)?;
-        let versions = journey.versions.values();
-        let versions = versions.filter_map(|version| version.compiled.as_ref().ok());
+        let versions =
+            journey.versions.values().filter_map(|version| version.compiled.as_ref().ok());
         if card.stages_of.is_some() {
             let variables = versions.flat_map(|compiled| &compiled.variables);
             known.extend(variables.map(|variable| variable.name.clone()));

@@ -58,8 +58,8 @@ pub(crate) fn authorize(
     for permission in TO_READ {
         caller.require(access, permission, workspace)?;
     }
-    let guests = to.iter().filter(|to| !is_reader(access, workspace, to));
-    let guests: Vec<String> = guests.cloned().collect();
+    let guests: Vec<String> =
+        to.iter().filter(|to| !is_reader(access, workspace, to)).cloned().collect();
     let permissions = caller.permissions(access, workspace);
     let mut added = guests.iter();
     match added.find(|guest| !approved.iter().any(|known| is_same(known, guest))) {
@@ -77,8 +77,10 @@ pub(crate) fn authorize(
 
 /// Whether an address belongs to a person who may view the workspace's dashboards.
 pub(super) fn is_reader(access: &AccessState, workspace: &str, address: &str) -> bool {
-    let mut people = access.principals().filter(|one| one.account.is_none());
-    let person = people.find(|person| is_same(&person.name, address));
+    let person = access
+        .principals()
+        .filter(|one| one.account.is_none())
+        .find(|person| is_same(&person.name, address));
     person.is_some_and(|person| {
         let held = access.permissions(person, None, workspace);
         TO_READ.into_iter().all(|needed| held.contains(needed))

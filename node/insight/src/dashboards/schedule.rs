@@ -233,8 +233,7 @@ impl Schedule {
             self.next_at = self.timing.next_after(now);
         }
         if let Some(report) = &mut self.latest {
-            let pause = RETRY_SECONDS.get(report.attempts).copied();
-            let pause = pause.map(SignedDuration::from_secs);
+            let pause = RETRY_SECONDS.get(report.attempts).copied().map(SignedDuration::from_secs);
             report.retry_at = pause.and_then(|pause| now.checked_add(pause).ok());
             report.attempts += 1;
         }
@@ -246,11 +245,12 @@ impl Schedule {
             0 => "%H:%M",
             _ => "%H:%M:%S",
         };
-        let deliveries = self.latest.iter().flat_map(|report| &report.deliveries);
-        let deliveries = deliveries.map(|one| v1::DashboardDelivery {
-            to: one.to.clone(),
-            sent: one.progress == Progress::Sent,
-            error: one.error.clone(),
+        let deliveries = self.latest.iter().flat_map(|report| &report.deliveries).map(|one| {
+            v1::DashboardDelivery {
+                to: one.to.clone(),
+                sent: one.progress == Progress::Sent,
+                error: one.error.clone(),
+            }
         });
         v1::DashboardSchedule {
             to: self.to.clone(),

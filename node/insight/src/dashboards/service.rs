@@ -72,8 +72,8 @@ impl DashboardsService {
         let by = actor(&request.actor)?;
         let dashboard = dashboards::parse(request.text.clone()).await?;
         let text = request.text.clone();
-        let examined = reading(move || Ok((features::needed(&dashboard, &text), dashboard)));
-        let (features, dashboard) = examined.await?;
+        let (features, dashboard) =
+            reading(move || Ok((features::needed(&dashboard, &text), dashboard))).await?;
         for feature in features {
             self.api.require(feature)?;
         }
@@ -94,13 +94,12 @@ impl DashboardsService {
         let api = self.api.clone();
         let of = space.to_owned();
         let checked = reading(move || {
-            let valid = dashboard.validate();
-            valid.map_err(|why| errors::invalid_field("text", why))?;
-            let cards = dashboard.cards.iter().zip(1..);
-            let warnings = cards.filter_map(|(card, number): (_, u32)| {
-                let why = dashboards::check_source(&api, &of, card).err()?;
-                Some(format!("card {number} ({}): {why}", card.short_title()))
-            });
+            dashboard.validate().map_err(|why| errors::invalid_field("text", why))?;
+            let warnings =
+                dashboard.cards.iter().zip(1..).filter_map(|(card, number): (_, u32)| {
+                    let why = dashboards::check_source(&api, &of, card).err()?;
+                    Some(format!("card {number} ({}): {why}", card.short_title()))
+                });
             Ok(warnings.collect::<Vec<String>>())
         });
         let warnings = checked.await?;
@@ -118,8 +117,10 @@ impl DashboardsService {
             Ok(save.change())
         };
         let catalog = &self.api.catalog;
-        let changed = catalog.change_texts(TextKind::Dashboard, by, call.left(), save);
-        let all = changed.await.map_err(errors::not_changed)?;
+        let all = catalog
+            .change_texts(TextKind::Dashboard, by, call.left(), save)
+            .await
+            .map_err(errors::not_changed)?;
         let current = all.get(space, &name);
         let position = catalog.state().position;
         if current.is_some_and(|stored| stored.revision == position) {
@@ -162,8 +163,10 @@ impl DashboardsService {
             Ok(stored.map(|stored| deletion(stored)))
         };
         let catalog = &self.api.catalog;
-        let changed = catalog.change_texts(TextKind::Dashboard, by, call.left(), delete);
-        changed.await.map_err(errors::not_changed)?;
+        catalog
+            .change_texts(TextKind::Dashboard, by, call.left(), delete)
+            .await
+            .map_err(errors::not_changed)?;
         Ok(v1::DeleteDashboardResponse { deleted })
     }
 
@@ -273,8 +276,7 @@ impl DashboardsService {
             };
             Ok(change.map(Change::DashboardSchedule))
         };
-        let changed = api.catalog.change_unviewed(by, call.left(), prepare);
-        changed.await.map_err(errors::not_changed)?;
+        api.catalog.change_unviewed(by, call.left(), prepare).await.map_err(errors::not_changed)?;
         let schedule = stored_schedule(&api.catalog.state(), space, name);
         Ok(v1::ScheduleDashboardResponse {
             schedule: schedule.as_ref().map(Schedule::to_proto),

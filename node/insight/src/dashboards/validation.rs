@@ -83,8 +83,7 @@ impl Card {
             Kind::Cohort => self.validate_cohort(),
             Kind::Attribution => {
                 if let Some(channel) = &self.channel {
-                    let property = channel.parse::<Property>();
-                    property.map_err(|why| format!("`channel`: {why}"))?;
+                    channel.parse::<Property>().map_err(|why| format!("`channel`: {why}"))?;
                 }
                 let names = MODELS.map(|(name, _)| name);
                 require(
@@ -160,8 +159,7 @@ impl Card {
     fn validate_measure(&self) -> Result<(), String> {
         if formula::read(self)?.is_some() {
             return self.terms.iter().try_for_each(|(name, term)| {
-                let valid = term.card(self).validate_measure();
-                valid.map_err(|why| format!("term {name}: {why}"))
+                term.card(self).validate_measure().map_err(|why| format!("term {name}: {why}"))
             });
         }
         let is_measured = matches!(self.metric(), Metric::Sum | Metric::Mean);
@@ -172,8 +170,10 @@ impl Card {
     }
 
     fn validate_metric(&self) -> Result<(), String> {
-        let axes = self.axes().map(|axis| By::try_from(axis.to_owned()));
-        let axes = axes.collect::<Result<Vec<By>, String>>()?;
+        let axes = self
+            .axes()
+            .map(|axis| By::try_from(axis.to_owned()))
+            .collect::<Result<Vec<By>, String>>()?;
         require(
             self.kind == Kind::Number || self.by.is_some(),
             "`by` is missing; say what to group by, such as `week` or `activity`",

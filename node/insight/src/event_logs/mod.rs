@@ -211,9 +211,8 @@ impl Job {
         if signal.time.is_none() {
             return Err("it has no time".to_owned());
         }
-        let checked = Input::signal(&self.request.workspace, signal.clone());
-        let (customer, _) =
-            checked.map_err(|wrong| errors::invalid(&wrong).message().to_owned())?;
+        let (customer, _) = Input::signal(&self.request.workspace, signal.clone())
+            .map_err(|wrong| errors::invalid(&wrong).message().to_owned())?;
         Ok((customer.hash, signal))
     }
 
@@ -258,8 +257,9 @@ impl Job {
         }
         // These come last, so that a customer's history does not see an opt-out before its time.
         while let Some(consent) = consent.as_ref().filter(|consent| consent.pending().0 > 0) {
-            let signals = consent.take_opt_outs(BATCH_SIGNALS).into_iter();
-            let opt_outs = signals
+            let opt_outs = consent
+                .take_opt_outs(BATCH_SIGNALS)
+                .into_iter()
                 .map(|signal| v1::Signal { history: v1::History::Last.into(), ..signal.wire })
                 .collect();
             if !send(v1::ConvertEventLogResponse { opt_outs, ..Default::default() }) {

@@ -209,9 +209,9 @@ impl Delivery {
         let sent = notify::endpoint(api, &record.workspace, &endpoint.name, &request).await;
         let progress = &mut self.progress;
         let at = clock::wall().0;
-        let spacing =
-            (endpoint.rate > 0.0).then(|| Duration::try_from_secs_f64(1.0 / endpoint.rate));
-        let spacing = spacing.map(|gap| gap.unwrap_or(LONGEST_ASKED).min(LONGEST_ASKED));
+        let spacing = (endpoint.rate > 0.0)
+            .then(|| Duration::try_from_secs_f64(1.0 / endpoint.rate))
+            .map(|gap| gap.unwrap_or(LONGEST_ASKED).min(LONGEST_ASKED));
         self.not_before = spacing.map(|spacing| started + spacing);
         let Err(failed) = sent else {
             self.failures = 0;
@@ -279,8 +279,8 @@ impl Delivery {
     /// Updates the lag and the state from what a round has left.
     fn note_backlog(&mut self, backlog: Backlog, has_unreported_gap: bool, read_at: i64) {
         let progress = &mut self.progress;
-        let waiting = backlog.ready.iter().map(|(_, change)| change.at);
-        let oldest = waiting.chain(backlog.rest_since).min();
+        let oldest =
+            backlog.ready.iter().map(|(_, change)| change.at).chain(backlog.rest_since).min();
         if oldest.is_none() && !has_unreported_gap {
             // The events that failed have been erased, or are no longer selected.
             self.failures = 0;
@@ -363,8 +363,8 @@ fn body(record: &CatalogEventStream, batch: &Batch) -> Vec<u8> {
         let id = format!("gap_{}_{}", gap.since, gap.until);
         json!({ "id": id, "type": "stream.gap", "data": data }).to_string()
     });
-    let gap = gap.iter().map(String::as_bytes);
-    let events: Vec<&[u8]> = gap.chain(batch.events.iter().map(|e| &e[..])).collect();
+    let events: Vec<&[u8]> =
+        gap.iter().map(String::as_bytes).chain(batch.events.iter().map(|e| &e[..])).collect();
     let workspace = json!(record.workspace);
     let stream = json!(record.name);
     let head =

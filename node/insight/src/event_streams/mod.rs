@@ -214,8 +214,7 @@ impl StreamsService {
             progress.has_backlog = true;
             progress.gap_reported_until = 0;
         };
-        let changed = self.change(call, (space, &request.name), by, &rewind);
-        let mut response = changed.await?;
+        let mut response = self.change(call, (space, &request.name), by, &rewind).await?;
         if request.to.is_some() && wanted.is_none() {
             response.warnings.push(format!(
                 "the stream was created at {} and has no earlier events; use `sojourn export` for those",
@@ -254,8 +253,7 @@ impl StreamsService {
 
     fn response(&self, space: &str, name: &str) -> Result<v1::EventStreamResponse, Status> {
         let state = self.api.catalog.state();
-        let record = state.event_streams.get(space, name);
-        let record = record.ok_or_else(|| not_found(name))?;
+        let record = state.event_streams.get(space, name).ok_or_else(|| not_found(name))?;
         Ok(v1::EventStreamResponse {
             stream: Some(status::describe(&state, record)),
             warnings: Vec::new(),

@@ -26,8 +26,11 @@ pub(super) fn of_period<'a>(
     split: &str,
     period: &v1::ExperimentPeriod,
 ) -> &'a [Metric] {
-    let last = period.versions.last().and_then(|v| journey.versions.get(v));
-    let split = last.and_then(|version| version.compiled.as_deref().ok()?.split(split));
+    let split = period
+        .versions
+        .last()
+        .and_then(|v| journey.versions.get(v))
+        .and_then(|version| version.compiled.as_deref().ok()?.split(split));
     split.map_or(&[], |split| &split.metrics)
 }
 
@@ -53,8 +56,7 @@ pub(super) async fn add(
     let deadline = Instant::now() + METRICS_WAIT.min(call.left() * 3 / 4);
     // Asking for the expressions of all splits each time lets them share one pass over the history.
     let defined = experiments.iter().flat_map(|experiment| {
-        let periods = experiment.periods.iter();
-        periods.flat_map(|period| of_period(journey, &experiment.split, period))
+        experiment.periods.iter().flat_map(|period| of_period(journey, &experiment.split, period))
     });
     let expressions: BTreeSet<&String> =
         defined.flat_map(|metric| metric.condition.iter().chain(&metric.sum)).collect();
@@ -170,8 +172,7 @@ fn compare(log: &Log, period: &mut v1::ExperimentPeriod, metrics: &[Metric]) {
     for (metric, counts) in period.metrics.iter_mut().zip(&counts) {
         metric.groups = results(&period.groups, counts);
     }
-    let behind = period.metrics.iter();
-    let behind = behind.filter(|metric| is_behind(metric, &period.winner));
+    let behind = period.metrics.iter().filter(|metric| is_behind(metric, &period.winner));
     period.winner_behind_on = behind.map(|metric| metric.title.clone()).collect();
 }
 
@@ -201,8 +202,11 @@ impl<'a> Reader<'a> {
 
     /// Adds one customer, whose first event is their assignment.
     fn add(&self, case: &Case<'_>, counts: &mut Counts) {
-        let window = self.metric.within.as_ref();
-        let until = window.map_or(i64::MAX, |(span, _)| case.times[0].saturating_add(span.0));
+        let until = self
+            .metric
+            .within
+            .as_ref()
+            .map_or(i64::MAX, |(span, _)| case.times[0].saturating_add(span.0));
         let mut total = 0.0;
         for event in 1..case.times.len() {
             let text = |column: Option<usize>| {
@@ -231,9 +235,9 @@ impl<'a> Reader<'a> {
 fn results(groups: &[v1::ExperimentGroup], counts: &[Counts]) -> Vec<v1::ExperimentMetricGroup> {
     let baseline = groups.iter().position(|group| group.baseline);
     let result = |(group, own): (&v1::ExperimentGroup, &Counts)| {
-        let baseline = baseline.filter(|_| !group.baseline);
-        let difference =
-            baseline.and_then(|at| own.sample.difference(&counts[at].sample, groups.len() - 1));
+        let difference = baseline
+            .filter(|_| !group.baseline)
+            .and_then(|at| own.sample.difference(&counts[at].sample, groups.len() - 1));
         v1::ExperimentMetricGroup {
             group: group.group.clone(),
             customers: own.sample.customers(),

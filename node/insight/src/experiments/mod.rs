@@ -33,8 +33,10 @@ impl ExperimentsService {
     ) -> Result<v1::GetExperimentsResponse, Status> {
         let space = workspace(&request.workspace)?;
         let journey = published(&self.api, space, &request.journey)?;
-        let splits = versions(&journey).flat_map(|(_, compiled)| compiled.splits());
-        let mut names: BTreeSet<&str> = splits.map(|split| split.name.as_str()).collect();
+        let mut names: BTreeSet<&str> = versions(&journey)
+            .flat_map(|(_, compiled)| compiled.splits())
+            .map(|split| split.name.as_str())
+            .collect();
         if !request.split.is_empty() {
             if !names.contains(request.split.as_str()) {
                 return Err(no_such_split(&journey.name, &names));
@@ -45,9 +47,8 @@ impl ExperimentsService {
             return Ok(v1::GetExperimentsResponse::default());
         }
         let (counters, _) = figures::exact(&self.api, &call, space, &journey.name).await?;
-        let names = names.into_iter();
-        let experiments = names.map(|name| report(space, &journey, name, &counters));
-        let mut experiments: Vec<_> = experiments.collect();
+        let mut experiments: Vec<_> =
+            names.into_iter().map(|name| report(space, &journey, name, &counters)).collect();
         if !request.skip_metrics {
             metrics::add(&self.paths, &call, space, &journey, &mut experiments).await;
         }
@@ -57,8 +58,7 @@ impl ExperimentsService {
 
 /// All readable versions. Deleted ones are included, because their customers still count.
 fn versions(journey: &JourneyView) -> impl Iterator<Item = (u32, &Compiled)> {
-    let all = journey.versions.values();
-    all.filter_map(|one| Some((one.version, one.compiled.as_deref().ok()?)))
+    journey.versions.values().filter_map(|one| Some((one.version, one.compiled.as_deref().ok()?)))
 }
 
 fn no_such_split(journey: &str, names: &BTreeSet<&str>) -> Status {
@@ -78,8 +78,10 @@ fn report(space: &str, journey: &JourneyView, name: &str, counters: &Tally) -> v
         let mut splits = counters.total(space, &journey.name, version).splits;
         (version, compiled, splits.remove(name).unwrap_or_default())
     });
-    let periods = experiment::periods(name, counted).into_iter();
-    let mut periods: Vec<_> = periods.map(|period| describe(journey, period)).collect();
+    let mut periods: Vec<_> = experiment::periods(name, counted)
+        .into_iter()
+        .map(|period| describe(journey, period))
+        .collect();
     for period in &mut periods {
         let defined = metrics::of_period(journey, name, period);
         period.metrics = defined.iter().map(metrics::heading).collect();

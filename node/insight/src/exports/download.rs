@@ -44,8 +44,10 @@ impl ExportsService {
                 return Err(errors::invalid_field("format", expected));
             }
         };
-        let permit = self.downloads.clone().try_acquire_owned();
-        let permit = permit
+        let permit = self
+            .downloads
+            .clone()
+            .try_acquire_owned()
             .map_err(|_| errors::overloaded("overloaded_downloads", Duration::from_secs(5)))?;
         let (sender, receiver) = mpsc::channel(2);
         let download = Download {

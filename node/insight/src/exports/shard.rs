@@ -43,13 +43,13 @@ pub(crate) async fn at_owner<R: Rpc<Shape = Unary>>(
     let here = move |shard: Arc<Shard>, _| {
         let request = copy.clone();
         async move {
-            let done = tokio::task::spawn_blocking(move || read(&shard, &request)).await;
-            let done = done.map_err(|error| Status::internal(error.to_string()))?;
-            done.map_err(|error| unreadable(&error))
+            tokio::task::spawn_blocking(move || read(&shard, &request))
+                .await
+                .map_err(|error| Status::internal(error.to_string()))?
+                .map_err(|error| unreadable(&error))
         }
     };
-    let response = api.owners.read(&call, number, &*shared, None, here, method);
-    response.await
+    api.owners.read(&call, number, &*shared, None, here, method).await
 }
 
 pub(crate) async fn index(
@@ -99,10 +99,11 @@ pub(crate) async fn adoptions(
 ) -> Result<v1::ListAdoptionsResponse, Status> {
     let method = rpc::exports::ListAdoptions;
     at_owner(api, call, method, request, |shard, request| {
-        let handovers = request.handovers.iter();
-        let found =
-            handovers.map(|h| export::adoption(shard, &request.workspace, h, request.up_to));
-        let adoptions = found.collect::<Result<_, _>>()?;
+        let adoptions = request
+            .handovers
+            .iter()
+            .map(|h| export::adoption(shard, &request.workspace, h, request.up_to))
+            .collect::<Result<_, _>>()?;
         Ok(v1::ListAdoptionsResponse { adoptions })
     })
     .await

@@ -76,10 +76,11 @@ impl PathCache {
             return Err(failure);
         }
         let mut all = self.tables.lock();
-        let covering = all.iter().enumerate();
-        let covering =
-            covering.filter(|(_, (_, table))| table.key == *key && table.needs.covers(needs));
-        let best = covering.min_by_key(|(_, (_, table))| !table.is_loaded());
+        let best = all
+            .iter()
+            .enumerate()
+            .filter(|(_, (_, table))| table.key == *key && table.needs.covers(needs))
+            .min_by_key(|(_, (_, table))| !table.is_loaded());
         let table = match best.map(|(at, _)| at) {
             Some(at) => all.remove(at).1,
             None => {
@@ -163,8 +164,11 @@ impl PathCache {
 
     pub(super) fn of_workspace(&self, workspace: &str) -> Vec<Arc<Table>> {
         let all = self.tables.lock();
-        let tables = all.iter().map(|(_, table)| table);
-        tables.filter(|table| table.key.workspace == workspace).cloned().collect()
+        all.iter()
+            .map(|(_, table)| table)
+            .filter(|table| table.key.workspace == workspace)
+            .cloned()
+            .collect()
     }
 
     /// Frees memory until the rest fits the limit: first unused logs, and then tables, the least recently used first. A
@@ -193,11 +197,14 @@ impl PathCache {
         call: &CallContext,
         work: impl FnOnce() -> Result<T, Status> + Send + 'static,
     ) -> Result<T, Status> {
-        let permit = timeout_at(call.until, self.permits.clone().acquire_owned()).await;
-        let permit = permit.ok().and_then(Result::ok).ok_or_else(|| {
-            let text = "too many path reports are running; try again";
-            errors::with_reason(Code::Unavailable, "overloaded", text)
-        })?;
+        let permit = timeout_at(call.until, self.permits.clone().acquire_owned())
+            .await
+            .ok()
+            .and_then(Result::ok)
+            .ok_or_else(|| {
+                let text = "too many path reports are running; try again";
+                errors::with_reason(Code::Unavailable, "overloaded", text)
+            })?;
         background::run(move || {
             let _permit = permit;
             work()

@@ -102,9 +102,9 @@ pub(crate) async fn change(
 /// A workspace's definitions, without their texts.
 pub(crate) fn list(api: &ApiContext, space: &str) -> Vec<v1::PathDefinition> {
     let all = api.catalog.paths();
-    let shown =
-        all.of(space).map(|paths| v1::PathDefinition { text: String::new(), ..to_proto(paths) });
-    shown.collect()
+    all.of(space)
+        .map(|paths| v1::PathDefinition { text: String::new(), ..to_proto(paths) })
+        .collect()
 }
 
 /// A definition with its text.

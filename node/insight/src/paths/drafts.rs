@@ -61,10 +61,9 @@ pub(crate) fn list(
     let space = workspace(&request.workspace)?;
     let all = api.catalog.texts(TextKind::PathsDraft);
     let drafts = if request.name.is_empty() {
-        let heads = all
-            .of(space)
-            .map(|draft| v1::DefinitionDraft { text: String::new(), ..to_proto(draft) });
-        heads.collect()
+        all.of(space)
+            .map(|draft| v1::DefinitionDraft { text: String::new(), ..to_proto(draft) })
+            .collect()
     } else {
         let one = all.get(space, &request.name);
         one.map(|draft| to_proto(draft)).into_iter().collect()

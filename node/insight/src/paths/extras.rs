@@ -18,8 +18,10 @@ pub(super) fn add(needs: &mut Needs, catalogue: &ListSignalTypesResponse) -> boo
     if reads_history || !needs.columns.is_empty() {
         // An attribute with an identifier's name takes decoding the whole customer.
         let is_identifier = |path: &str| catalogue.identifiers.iter().any(|one| one.path == path);
-        let attributes = catalogue.attributes.iter();
-        let plain = attributes.filter(|field| depth(field) == 0 && !is_identifier(&field.path));
+        let plain = catalogue
+            .attributes
+            .iter()
+            .filter(|field| depth(field) == 0 && !is_identifier(&field.path));
         found.extend(plain.filter_map(|field| Some((field, Column::Attribute(name(field)?)))));
     }
     found.sort_by_key(|(field, _)| (depth(field), Reverse(field.last_seen)));
@@ -101,8 +103,10 @@ mod tests {
 
     #[test]
     fn top_level_properties_come_first_when_there_are_too_many() {
-        let nested = (0..200).map(|n| field(&format!("a.b{n}"), "number", "1"));
-        let data = nested.chain([field("device", "text", "phone")]).collect();
+        let data = (0..200)
+            .map(|n| field(&format!("a.b{n}"), "number", "1"))
+            .chain([field("device", "text", "phone")])
+            .collect();
         let found = extended(needs(&["total"], &[]), data);
         assert_eq!(found.columns.len(), limits::TABLE_COLUMNS_WITH_EXTRAS);
         assert!(found.covers(&needs(&["total", "device"], &["city"])));

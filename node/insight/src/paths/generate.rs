@@ -101,13 +101,13 @@ fn written(
 /// # Errors
 /// This version cannot read it.
 pub(crate) fn model(journey: &JourneyView) -> Result<Model, Status> {
-    let compiled = journey.live().and_then(|live| live.compiled.as_ref().ok());
-    let compiled = compiled.ok_or_else(|| {
-        errors::invalid_field(
-            "model",
-            "this version of Sojourn cannot read the journey's live version",
-        )
-    })?;
+    let compiled =
+        journey.live().and_then(|live| live.compiled.as_ref().ok()).ok_or_else(|| {
+            errors::invalid_field(
+                "model",
+                "this version of Sojourn cannot read the journey's live version",
+            )
+        })?;
     let order = conformance::order(compiled);
     Ok(Model::open(order.starts, order.follows, order.kinds))
 }

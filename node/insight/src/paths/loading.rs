@@ -53,8 +53,10 @@ pub(super) async fn log(
     space: &str,
     wanted: &Wanted,
 ) -> Result<Current, Status> {
-    let found = logs(api, call, space, &[wanted]).await?.pop();
-    found.ok_or_else(|| Status::internal("reading the paths failed unexpectedly"))
+    logs(api, call, space, &[wanted])
+        .await?
+        .pop()
+        .ok_or_else(|| Status::internal("reading the paths failed unexpectedly"))
 }
 
 async fn load(
@@ -73,17 +75,19 @@ async fn load(
             links: is_on(api, space),
             fallback: use_traces.then(|| Fallback::of(&one.source)),
         };
-        let at = groups.iter_mut().position(|group| group.key == key && group.needs.widen(&needs));
-        let at = at.unwrap_or_else(|| {
-            groups.push(Group { key, needs, wanted: Vec::new() });
-            groups.len() - 1
-        });
+        let at = groups
+            .iter_mut()
+            .position(|group| group.key == key && group.needs.widen(&needs))
+            .unwrap_or_else(|| {
+                groups.push(Group { key, needs, wanted: Vec::new() });
+                groups.len() - 1
+            });
         let sources = &mut groups[at].wanted;
-        let source = sources.iter().position(|other| other.source == one.source);
-        let source = source.unwrap_or_else(|| {
-            sources.push(one.clone());
-            sources.len() - 1
-        });
+        let source =
+            sources.iter().position(|other| other.source == one.source).unwrap_or_else(|| {
+                sources.push(one.clone());
+                sources.len() - 1
+            });
         sources[source].columns.extend(one.columns.iter().cloned());
         places.push((at, source));
     }
@@ -157,8 +161,11 @@ pub(crate) async fn assigned(
     split: &str,
     expressions: &[String],
 ) -> Result<Assigned, Status> {
-    let columns = expressions.iter().map(|text| (text.clone(), Column::of_expression(text)));
-    let columns: Vec<_> = columns.chain([("group".to_owned(), Column::CountedGroup)]).collect();
+    let columns: Vec<_> = expressions
+        .iter()
+        .map(|text| (text.clone(), Column::of_expression(text)))
+        .chain([("group".to_owned(), Column::CountedGroup)])
+        .collect();
     let wanted = Wanted {
         source: Source::Assigned(journey.to_owned(), split.to_owned()),
         columns: columns.iter().map(|(_, column)| column.clone()).collect(),

@@ -120,8 +120,9 @@ fn authorize(
     }
     let access = api.catalog.access();
     let caller = &call.caller;
-    let allowed = caller.require(&access, Permission::ExecutionsRead, space);
-    allowed.map_err(|status| refused(api, caller, rpc, space, status))
+    caller
+        .require(&access, Permission::ExecutionsRead, space)
+        .map_err(|status| refused(api, caller, rpc, space, status))
 }
 
 async fn answer(
@@ -190,8 +191,8 @@ async fn prepare(
         let text = "a report on a journey's stages cannot also have a path definition or emails";
         return Err(errors::invalid_field("journey", text));
     }
-    let journey = is_stages.then(|| journeys::published(api, space, &request.journey));
-    let journey = journey.transpose()?;
+    let journey =
+        is_stages.then(|| journeys::published(api, space, &request.journey)).transpose()?;
     let source = match &journey {
         Some(journey) => {
             if query.goals.is_empty() {
@@ -282,9 +283,11 @@ pub(crate) fn expiry_warning(api: &ApiContext, space: &str, start: i64) -> Optio
 
 /// Returns the column of each property in a query, by its key. `journey` is set for a report on its stages.
 pub(super) fn columns(query: &Query, journey: Option<&JourneyView>) -> Vec<(String, Column)> {
-    let properties = query.properties().into_iter();
-    let columns = properties.filter_map(|one| Some((one.key(), Column::of(&one, query, journey)?)));
-    columns.collect()
+    query
+        .properties()
+        .into_iter()
+        .filter_map(|one| Some((one.key(), Column::of(&one, query, journey)?)))
+        .collect()
 }
 
 /// Returns the steps with which any version of a journey ends as converted.
@@ -308,11 +311,11 @@ fn goals(journey: &JourneyView) -> Vec<String> {
 
 /// Returns the steps with which executions end: an end stage, or an exit from any other.
 fn ends(journey: &JourneyView) -> PathEnds {
-    let versions = journey.versions.values();
-    let compiled = versions.filter_map(|version| version.compiled.as_ref().ok());
-    let stages = compiled.flat_map(|compiled| &compiled.stages);
-    let ends = stages.filter(|stage| stage.end.is_some());
-    let names = ends.map(|stage| stage.name.clone());
+    let compiled = journey.versions.values().filter_map(|version| version.compiled.as_ref().ok());
+    let names = compiled
+        .flat_map(|compiled| &compiled.stages)
+        .filter(|stage| stage.end.is_some())
+        .map(|stage| stage.name.clone());
     let exits = EXITS.map(|how| [how.to_owned(), format!("{how}: *")]);
     PathEnds { at: names.chain(exits.into_iter().flatten()).collect(), after_s: None }
 }

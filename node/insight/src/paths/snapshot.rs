@@ -51,8 +51,8 @@ impl<K: PartialEq + Clone, V> Recent<K, V> {
     fn slot(&self, key: &K, capacity: usize) -> Arc<OnceLock<V>> {
         let mut all = self.0.lock();
         let known = all.iter().position(|(other, _)| other == key);
-        let entry = known.and_then(|at| all.remove(at));
-        let entry = entry.unwrap_or_else(|| (key.clone(), Arc::default()));
+        let entry =
+            known.and_then(|at| all.remove(at)).unwrap_or_else(|| (key.clone(), Arc::default()));
         let slot = entry.1.clone();
         all.push_front(entry);
         all.truncate(capacity);
@@ -169,8 +169,10 @@ impl View {
             let titles: HashMap<&str, &str> = titles().collect();
             log.with_only(|name| {
                 let kind = name.split('+').next().unwrap_or(name);
-                let mut names = [Some(name), titles.get(kind).copied()].into_iter().flatten();
-                names.any(|name| self.prefixes.iter().any(|prefix| name.starts_with(prefix)))
+                [Some(name), titles.get(kind).copied()]
+                    .into_iter()
+                    .flatten()
+                    .any(|name| self.prefixes.iter().any(|prefix| name.starts_with(prefix)))
             })
         });
         let log = selected.as_ref().unwrap_or(log).with_titles(titles(), self.show_titles);

@@ -292,8 +292,11 @@ impl Table {
     fn update(&self, records: &mut Records, pages: Vec<v1::ShardTraces>, count: u16) {
         let restarted: Vec<u32> =
             pages.iter().filter(|shard| is_first(shard)).map(number_of).collect();
-        let lists = pages.iter().filter_map(|shard| shard.page.as_ref());
-        let mut changed: Vec<u64> = lists.flat_map(|page| page.replaced.iter().copied()).collect();
+        let mut changed: Vec<u64> = pages
+            .iter()
+            .filter_map(|shard| shard.page.as_ref())
+            .flat_map(|page| page.replaced.iter().copied())
+            .collect();
         if !restarted.is_empty() {
             let is_restarted = |hash: &u64| restarted.contains(&shard_of(*hash, count).0.into());
             changed.extend(records.all.keys().copied().filter(is_restarted));
@@ -329,8 +332,7 @@ impl Table {
                 let catalog = api.catalog.newest();
                 background::run(move || {
                     let contents = table.contents(&state, &catalog);
-                    let logs = wanted.into_iter().map(|one| table.logs.build(one, contents));
-                    logs.collect()
+                    wanted.into_iter().map(|one| table.logs.build(one, contents)).collect()
                 })
                 .await?
             }

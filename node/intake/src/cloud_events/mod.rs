@@ -51,8 +51,7 @@ fn not_json(error: serde_json::Error) -> Refusal {
 }
 
 fn media_type(headers: &HeaderMap) -> String {
-    let value = headers.get(header::CONTENT_TYPE);
-    let value = value.and_then(|v| v.to_str().ok()).unwrap_or_default();
+    let value = headers.get(header::CONTENT_TYPE).and_then(|v| v.to_str().ok()).unwrap_or_default();
     let media = value.split(';').next().unwrap_or_default();
     media.trim().to_ascii_lowercase()
 }

@@ -110,8 +110,9 @@ pub async fn permit(api: &HooksService) -> Result<OwnedSemaphorePermit, Refusal>
 pub async fn blocking<T: Send + 'static>(
     work: impl FnOnce() -> Result<T, Refusal> + Send + 'static,
 ) -> Result<T, Refusal> {
-    let done = tokio::task::spawn_blocking(work).await;
-    done.map_err(|error| Refusal::unavailable(error.to_string()))?
+    tokio::task::spawn_blocking(work)
+        .await
+        .map_err(|error| Refusal::unavailable(error.to_string()))?
 }
 
 /// Runs [`blocking`] work under a [`permit`].
@@ -238,20 +239,20 @@ impl Intake {
 
     /// Counts the events against the hook's rate limit. Opt-outs are exempt.
     fn admit(&self, items: &Items) -> Result<(), Refusal> {
-        let limited = items.items.iter().filter(|item| item.opt_outs.is_empty());
-        let count = limited.count();
+        let count = items.items.iter().filter(|item| item.opt_outs.is_empty()).count();
         if count == 0 && !items.items.is_empty() {
             return Ok(());
         }
         let deliveries = &self.api.deliveries;
-        let admitted = deliveries.admit(&self.hook, &self.settings, self.is_verified, count);
-        admitted.map_err(|seconds| Refusal {
-            retry_after: Some(seconds.max(1)),
-            ..Refusal::new(
-                StatusCode::TOO_MANY_REQUESTS,
-                Outcome::RateLimited,
-                "this hook's rate limit was exceeded",
-            )
+        deliveries.admit(&self.hook, &self.settings, self.is_verified, count).map_err(|seconds| {
+            Refusal {
+                retry_after: Some(seconds.max(1)),
+                ..Refusal::new(
+                    StatusCode::TOO_MANY_REQUESTS,
+                    Outcome::RateLimited,
+                    "this hook's rate limit was exceeded",
+                )
+            }
         })
     }
 
@@ -448,12 +449,14 @@ impl Intake {
     ) -> Vec<Option<i64>> {
         let mut first_seen = self.send(signals, results).await;
         let now = clock::wall().0;
-        let repeats = repeatable.into_iter().filter_map(|(index, mut signal)| {
-            let window = (now - first_seen[index]?) / RETRY_WINDOW;
-            signal.id = format!("{}+{window}", signal.id);
-            (window > 0).then_some((index, signal))
-        });
-        let repeats: Vec<_> = repeats.collect();
+        let repeats: Vec<_> = repeatable
+            .into_iter()
+            .filter_map(|(index, mut signal)| {
+                let window = (now - first_seen[index]?) / RETRY_WINDOW;
+                signal.id = format!("{}+{window}", signal.id);
+                (window > 0).then_some((index, signal))
+            })
+            .collect();
         let repeated: Vec<usize> = repeats.iter().map(|(index, _)| *index).collect();
         let seen_again = self.send(repeats, results).await;
         for index in repeated {

@@ -78,10 +78,10 @@ pub type Counts = BTreeMap<Outcome, u64>;
 
 /// Converts counts for the API.
 pub fn counts_to_proto(counts: &Counts) -> Vec<HookCount> {
-    let each = counts
+    counts
         .iter()
-        .map(|(outcome, count)| HookCount { outcome: outcome.name().to_owned(), count: *count });
-    each.collect()
+        .map(|(outcome, count)| HookCount { outcome: outcome.name().to_owned(), count: *count })
+        .collect()
 }
 
 /// A hook's parsed document.
@@ -196,8 +196,11 @@ impl Deliveries {
         newer: impl FnOnce() -> Option<String>,
     ) -> Result<Arc<Documents>, String> {
         let cached = self.with(hook, |state| {
-            let parsed = state.parsed.as_ref().filter(|(text, _)| text == document);
-            parsed.map(|(_, definition)| definition.clone())
+            state
+                .parsed
+                .as_ref()
+                .filter(|(text, _)| text == document)
+                .map(|(_, definition)| definition.clone())
         });
         if let Some(definition) = cached {
             return Ok(definition);
@@ -264,8 +267,7 @@ impl Deliveries {
     /// The counts of every hook, by workspace and name.
     pub fn counts(&self) -> Vec<((String, String), Counts)> {
         let hooks = self.hooks.lock();
-        let each = hooks.iter();
-        each.map(|(key, state)| (key.clone(), state.counts.clone())).collect()
+        hooks.iter().map(|(key, state)| (key.clone(), state.counts.clone())).collect()
     }
 
     /// Drops the state of hooks that no longer exist.

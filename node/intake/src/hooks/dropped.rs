@@ -82,8 +82,9 @@ impl Intake {
         let mut fingerprint = Xxh3::new();
         fingerprint.update(id.as_bytes());
         fingerprint.update(&request.body);
-        let numbered = (0u32..).zip(results);
-        let dropped = numbered.filter_map(|(index, result)| result.is_dropped().then_some(index));
+        let dropped = (0u32..)
+            .zip(results)
+            .filter_map(|(index, result)| result.is_dropped().then_some(index));
         let base = &self.api.public_url;
         let path = &request.path;
         let query = &request.query;
@@ -143,8 +144,7 @@ pub(super) async fn get(
     let mut latest_dropped = latest(&data.dropped);
     let mut latest_waiting = latest(&data.waiting);
     if !call.caller.may_see_quotes(&state.access, space) {
-        let all = latest_dropped.iter_mut().chain(&mut latest_waiting);
-        all.for_each(quotes::hide_event);
+        latest_dropped.iter_mut().chain(&mut latest_waiting).for_each(quotes::hide_event);
     }
     Ok(v1::GetHookEventsResponse {
         dropped: data.dropped.events() as u64,
@@ -179,7 +179,6 @@ pub(super) async fn discard(
             ..HookDataChange::default()
         })))
     };
-    let changed = api.catalog.change_unviewed(by, call.left(), prepare);
-    changed.await.map_err(errors::not_changed)?;
+    api.catalog.change_unviewed(by, call.left(), prepare).await.map_err(errors::not_changed)?;
     Ok(v1::DiscardHookEventsResponse { discarded })
 }

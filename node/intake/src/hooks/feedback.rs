@@ -187,8 +187,11 @@ impl Report {
 
     /// The valid identifiers that its event names.
     fn keys(&self) -> Vec<Identifier> {
-        let all = self.opt_out.identifiers.iter();
-        all.filter_map(|one| Identifier::new(&one.name, &one.value).ok()).collect()
+        self.opt_out
+            .identifiers
+            .iter()
+            .filter_map(|one| Identifier::new(&one.name, &one.value).ok())
+            .collect()
     }
 
     /// Whether it quotes the `Message-ID` of the email with this idempotency key.
@@ -273,21 +276,21 @@ impl Report {
     /// Whether a live journey has the address as a fixed staff recipient.
     fn is_about_staff(&self, api: &ApiContext, workspace: &str) -> bool {
         let view = api.catalog.newest();
-        let journeys =
-            view.workspace(workspace).into_iter().flat_map(|space| space.journeys.values());
-        let mut live = journeys
+        view.workspace(workspace)
+            .into_iter()
+            .flat_map(|space| space.journeys.values())
             .filter(|journey| !journey.deleted)
-            .filter_map(|journey| journey.live()?.compiled.clone().ok());
-        live.any(|journey| {
-            journey
-                .actions()
-                .filter(|action| {
-                    action.kind.goes_to(Destination::Relay)
-                        && action.options.internal != Some(false)
-                })
-                .filter_map(|action| action.to.as_ref())
-                .any(|to| normalize(bare(&to.source)).is_ok_and(|to| to == self.address))
-        })
+            .filter_map(|journey| journey.live()?.compiled.clone().ok())
+            .any(|journey| {
+                journey
+                    .actions()
+                    .filter(|action| {
+                        action.kind.goes_to(Destination::Relay)
+                            && action.options.internal != Some(false)
+                    })
+                    .filter_map(|action| action.to.as_ref())
+                    .any(|to| normalize(bare(&to.source)).is_ok_and(|to| to == self.address))
+            })
     }
 
     /// Each of these customers' named or latest email that fits, and whether it was opened.
@@ -302,8 +305,9 @@ impl Report {
         for key in keys {
             let call = CallContext::internal();
             let customer = Box::pin(customer_or_empty(api, &call, workspace, &key)).await?;
-            let events = events_of(&*api.router, workspace, &customer, call.until).await;
-            let events = events.map_err(|error| unreadable(&error))?;
+            let events = events_of(&*api.router, workspace, &customer, call.until)
+                .await
+                .map_err(|error| unreadable(&error))?;
             let mut fitting = fold(events.clone());
             fitting.retain(|message| self.fits(message));
             if fitting.iter().any(|message| self.names(&message.id)) {
@@ -342,8 +346,10 @@ impl Report {
             types: [(self.kind().to_owned(), i64::MAX)].into(),
             ..PastRequest::default()
         };
-        let past = past_of(&*api.router, workspace, &customer, request, call.until).await;
-        let earlier = past.map_err(|error| unreadable(&error))?.signals;
+        let earlier = past_of(&*api.router, workspace, &customer, request, call.until)
+            .await
+            .map_err(|error| unreadable(&error))?
+            .signals;
         Ok(earlier.iter().all(|one| one.occurred.abs_diff(self.time) >= DAY.0.unsigned_abs()))
     }
 

@@ -56,8 +56,9 @@ async fn receive(
         None => Err(deliver::unknown(&api, StatusCode::NOT_FOUND, "this form no longer exists")),
         Some((settings, hook)) => {
             let intake = Intake::new(api, hook, settings);
-            let result = submit(&intake, &connection, request, body).await;
-            result.map_err(|refusal| intake.refuse(refusal))
+            submit(&intake, &connection, request, body)
+                .await
+                .map_err(|refusal| intake.refuse(refusal))
         }
     };
     let response = match result {

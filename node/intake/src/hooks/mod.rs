@@ -90,14 +90,13 @@ async fn validate(service: &HooksService, hook: Option<v1::Hook>) -> Result<v1::
 async fn blocking<T: Send + 'static>(
     work: impl FnOnce() -> Result<T, Status> + Send + 'static,
 ) -> Result<T, Status> {
-    let done = tokio::task::spawn_blocking(work).await;
-    done.map_err(|error| Status::internal(error.to_string()))?
+    tokio::task::spawn_blocking(work).await.map_err(|error| Status::internal(error.to_string()))?
 }
 
 /// A new hook starts at a random generation, so that it does not revive the token of a deleted hook of the same name.
 fn first_generation() -> Result<u32, Status> {
-    let random = ring::rand::generate::<[u8; 4]>(&ring::rand::SystemRandom::new());
-    let random = random.map_err(|_| Status::internal("the system has no source of randomness"))?;
+    let random = ring::rand::generate::<[u8; 4]>(&ring::rand::SystemRandom::new())
+        .map_err(|_| Status::internal("the system has no source of randomness"))?;
     Ok(u32::from_le_bytes(random.expose()) >> 1)
 }
 
@@ -264,8 +263,11 @@ impl HooksService {
             };
             Ok(Some(change(space, &hook.name, Some(saved))))
         };
-        let changed = self.api.catalog.change_unviewed(by, call.left(), save);
-        changed.await.map_err(errors::not_changed)?;
+        self.api
+            .catalog
+            .change_unviewed(by, call.left(), save)
+            .await
+            .map_err(errors::not_changed)?;
         let all = self.api.catalog.hooks();
         let (address, write_key) = all
             .get(space, &hook.name)
@@ -308,8 +310,11 @@ impl HooksService {
                 change(space, &request.name, Some(hook))
             }))
         };
-        let changed = self.api.catalog.change_unviewed(by, call.left(), renew);
-        changed.await.map_err(errors::not_changed)?;
+        self.api
+            .catalog
+            .change_unviewed(by, call.left(), renew)
+            .await
+            .map_err(errors::not_changed)?;
         let (all, hook) = self.found(space, &request.name)?;
         let (address, write_key) = self.credentials(&all, &hook, hook.generation);
         Ok(v1::RenewHookResponse { address, write_key })
@@ -328,8 +333,11 @@ impl HooksService {
             deleted = all.get(space, &request.name).is_some();
             Ok(deleted.then(|| change(space, &request.name, None)))
         };
-        let changed = self.api.catalog.change_unviewed(by, call.left(), remove);
-        changed.await.map_err(errors::not_changed)?;
+        self.api
+            .catalog
+            .change_unviewed(by, call.left(), remove)
+            .await
+            .map_err(errors::not_changed)?;
         if sojourn_engine::catalog::rehearsal::is_active() {
             return Ok(v1::DeleteHookResponse { deleted });
         }
@@ -355,8 +363,10 @@ impl HooksService {
         }
         if request.activity && !call.forwarded {
             let owners = &self.api.owners;
-            let others = owners.others().into_iter();
-            let asked = others.map(|node| owners.forward(node, &call, &request, rpc::hooks::List));
+            let asked = owners
+                .others()
+                .into_iter()
+                .map(|node| owners.forward(node, &call, &request, rpc::hooks::List));
             // A node that does not respond is left out.
             let responses = futures::future::join_all(asked).await.into_iter().flatten();
             for (name, theirs) in responses.flat_map(|response| response.activity) {
@@ -387,8 +397,7 @@ impl HooksService {
             }
         }
         if !call.caller.may_see_quotes(&self.api.catalog.access(), space) {
-            let all = seen.deliveries.iter_mut().chain(&mut seen.failures);
-            all.for_each(quotes::hide_delivery);
+            seen.deliveries.iter_mut().chain(&mut seen.failures).for_each(quotes::hide_delivery);
         }
         let definition = definition(&hook);
         let any_audience = validate::audience_warning(&definition).await;
@@ -397,8 +406,7 @@ impl HooksService {
                 .into_iter()
                 .all(String::is_empty)
         });
-        let old = hook.generation.checked_sub(1);
-        let old = old.filter(|_| hook.old_until > clock::wall().0);
+        let old = hook.generation.checked_sub(1).filter(|_| hook.old_until > clock::wall().0);
         let (address, write_key) = self.credentials(&all, &hook, hook.generation);
         let view = self.api.catalog.newest();
         let key = definition.write_key.as_ref();

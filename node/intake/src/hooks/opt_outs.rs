@@ -57,20 +57,21 @@ impl Arrival {
 
     /// The arrivals in a request, if its hook can receive opt-outs that have no address.
     pub fn all(items: &Items, now: i64) -> Vec<Arrival> {
-        let events = items.items.iter().enumerate();
-        let events = events.filter(|_| items.follows_addresses);
-        let arrivals = events.filter_map(|(index, item)| {
-            let signal = &item.event.as_ref().ok()?.signal;
-            let email = signal.identifiers.iter().find(|i| i.name == EMAIL)?;
-            let owner = signal.identifiers.iter().find(|i| identifies_person(i))?;
-            Some(Arrival {
-                index,
-                owner: owner.clone(),
-                address: email.value.clone(),
-                time: signal.time.unwrap_or(now),
-                is_key: signal.identifiers.first() == Some(owner),
-            })
-        });
+        let arrivals =
+            items.items.iter().enumerate().filter(|_| items.follows_addresses).filter_map(
+                |(index, item)| {
+                    let signal = &item.event.as_ref().ok()?.signal;
+                    let email = signal.identifiers.iter().find(|i| i.name == EMAIL)?;
+                    let owner = signal.identifiers.iter().find(|i| identifies_person(i))?;
+                    Some(Arrival {
+                        index,
+                        owner: owner.clone(),
+                        address: email.value.clone(),
+                        time: signal.time.unwrap_or(now),
+                        is_key: signal.identifiers.first() == Some(owner),
+                    })
+                },
+            );
         arrivals.collect()
     }
 }
@@ -324,7 +325,9 @@ impl<'a> Recorder<'a> {
 }
 
 fn at_addresses((index, opt_out): &Numbered, addresses: Vec<String>) -> Vec<Numbered> {
-    let each =
-        addresses.into_iter().map(|address| OptOut { address: Some(address), ..opt_out.clone() });
-    each.map(|one| (*index, one)).collect()
+    addresses
+        .into_iter()
+        .map(|address| OptOut { address: Some(address), ..opt_out.clone() })
+        .map(|one| (*index, one))
+        .collect()
 }

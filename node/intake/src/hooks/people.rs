@@ -34,8 +34,11 @@ fn duplicate_cause(id: &Identifier) -> String {
 }
 
 fn has_link_from(customer: &Customer, cause: &str) -> bool {
-    let mut links = customer.links.linked.iter();
-    links.any(|link| matches!(&link.cause, LinkCause::Signal { id, .. } if id == cause))
+    customer
+        .links
+        .linked
+        .iter()
+        .any(|link| matches!(&link.cause, LinkCause::Signal { id, .. } if id == cause))
 }
 
 /// A signal type without its last word, such as `zoho_crm.deal`.
@@ -131,8 +134,7 @@ impl<'a> Follower<'a> {
     /// Whether the event predates the erasure of one of its identifiers. A merge would then bring that person back.
     fn predates_erasure(&self) -> bool {
         let (state, address) = (self.intake.api.catalog.state(), address_of(&self.event.signal));
-        let ids = self.person.same.iter().chain(&self.person.duplicates);
-        ids.chain(&address).any(|id| {
+        self.person.same.iter().chain(&self.person.duplicates).chain(&address).any(|id| {
             let record = RecordId::of(&self.intake.hook.workspace, id).to_string();
             state.erasures.of_record(&record).any(|erasure| erasure.at >= self.time())
         })

@@ -54,9 +54,9 @@ async fn receive(
     let below = uri.path().strip_prefix("/hooks/").unwrap_or_default();
     let (token, path) = below.split_once('/').unwrap_or((below, ""));
     let found = api.catalog.state().hooks.find(token, clock::wall().0).cloned();
-    let found = found.map(|hook| (definition(&hook), hook));
-    let Some((settings, hook)) =
-        found.filter(|(settings, _)| settings.write_key.is_none() && settings.form.is_none())
+    let Some((settings, hook)) = found
+        .map(|hook| (definition(&hook), hook))
+        .filter(|(settings, _)| settings.write_key.is_none() && settings.form.is_none())
     else {
         return deliver::unknown(&api, StatusCode::NOT_FOUND, "there is no such hook").response();
     };
@@ -102,8 +102,8 @@ async fn receive(
 pub(super) fn sender_headers(headers: &HeaderMap) -> BTreeMap<String, String> {
     let mut all: BTreeMap<String, String> = BTreeMap::new();
     for (name, value) in headers.iter().filter(|(name, _)| **name != header::COOKIE) {
-        let first = all.entry(name.as_str().to_owned());
-        first.or_insert_with(|| String::from_utf8_lossy(value.as_bytes()).into_owned());
+        all.entry(name.as_str().to_owned())
+            .or_insert_with(|| String::from_utf8_lossy(value.as_bytes()).into_owned());
     }
     all
 }

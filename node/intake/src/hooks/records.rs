@@ -60,8 +60,11 @@ pub(super) fn key(record: &Record) -> axum::body::Bytes {
 /// The identifier that decides a signal's customer. Only that one is stored: a signal with a single identifier links
 /// nothing, and does not bring back an address that the customer has replaced since.
 fn customer_key(identity: Option<&Settings>, sent: &[v1::Identifier]) -> Option<v1::Identifier> {
-    let valid = sent.iter().map(|one| Identifier::new(&one.name, &one.value));
-    let valid: Vec<Identifier> = valid.collect::<Result<_, _>>().ok()?;
+    let valid: Vec<Identifier> = sent
+        .iter()
+        .map(|one| Identifier::new(&one.name, &one.value))
+        .collect::<Result<_, _>>()
+        .ok()?;
     let route = identity.and_then(|settings| settings.route(&valid).ok().flatten());
     let by_strength = route.map_or(valid, |route| route.identifiers);
     by_strength.first().map(identifier_to)
@@ -220,8 +223,8 @@ impl Intake {
         let (wait, are_repeatable): (Vec<_>, Vec<_>) = events.into_iter().unzip();
         let change = HookDataChange { wait, ..self.change() };
         let routes = exchange(&self.api, &change).await?.routes.into_iter();
-        let routed = change.wait.into_iter().zip(routes.map(|route| route.links));
-        let routed: Vec<Routed> = routed.collect();
+        let routed: Vec<Routed> =
+            change.wait.into_iter().zip(routes.map(|route| route.links)).collect();
         Ok(self.send_routed(&routed, &are_repeatable).await)
     }
 

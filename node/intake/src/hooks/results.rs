@@ -244,8 +244,8 @@ impl Delivered {
                 || matches!(result.outcome, Outcome::Ignored | Outcome::Waiting)
                 || !result.notes.is_empty()
         };
-        let numbered = (0u32..).zip(&self.results);
-        let mut listed: Vec<_> = numbered.filter(|(_, result)| notable(result)).collect();
+        let mut listed: Vec<_> =
+            (0u32..).zip(&self.results).filter(|(_, result)| notable(result)).collect();
         listed.sort_by_key(|(_, result)| !result.outcome.is_failure());
         let each = listed.into_iter().take(LISTED).map(|(index, result)| {
             let message = match result.outcome {
@@ -265,14 +265,19 @@ impl Delivered {
 
     /// The incomplete event that decides the response. One that a retry can complete comes first.
     fn incomplete(&self) -> Option<&Incomplete> {
-        let all = self.results.iter().filter_map(|r| r.incomplete.as_ref());
-        all.min_by_key(|one| one.retry_after.is_none())
+        self.results
+            .iter()
+            .filter_map(|r| r.incomplete.as_ref())
+            .min_by_key(|one| one.retry_after.is_none())
     }
 
     /// The status, delay and reason, if the sender must deliver the request again. With 413, it must send less at once.
     pub fn retry(&self) -> Option<(StatusCode, Option<u64>, &str)> {
-        let deferred = self.results.iter().filter(|r| r.outcome == Outcome::Deferred);
-        let replies = deferred.filter_map(|result| result.reply.as_ref());
+        let replies = self
+            .results
+            .iter()
+            .filter(|r| r.outcome == Outcome::Deferred)
+            .filter_map(|result| result.reply.as_ref());
         if let Some(worst) = replies.max_by_key(|reply| (reply.retry_after, reply.code)) {
             return Some((worst.code, worst.retry_after, worst.summary()));
         }
@@ -282,11 +287,13 @@ impl Delivered {
 
     /// The counts by outcome and the first failures.
     pub fn summary(&self) -> Value {
-        let counts = self.counts().into_iter();
-        let counts: Map<String, Value> =
-            counts.map(|(outcome, count)| (outcome.name().to_owned(), count.into())).collect();
-        let failed = self.results.iter().enumerate();
-        let failed = failed.filter(|(_, result)| result.outcome.is_failure());
+        let counts: Map<String, Value> = self
+            .counts()
+            .into_iter()
+            .map(|(outcome, count)| (outcome.name().to_owned(), count.into()))
+            .collect();
+        let failed =
+            self.results.iter().enumerate().filter(|(_, result)| result.outcome.is_failure());
         let failures = failed.take(LISTED).map(|(index, result)| {
             json!({ "index": index, "outcome": result.outcome.name(), "error": shorten(&result.message) })
         });

@@ -107,8 +107,7 @@ fn find(api: &HooksService, key: &str) -> Result<Intake, Refusal> {
     match found.filter(|(settings, _)| settings.write_key.is_some()) {
         Some((settings, hook)) => {
             let intake = Intake::new(api.clone(), hook, settings);
-            let decided = intake.require_decided();
-            decided.map_err(|refusal| intake.refuse(refusal))?;
+            intake.require_decided().map_err(|refusal| intake.refuse(refusal))?;
             Ok(intake)
         }
         None => Err(deliver::unknown(
@@ -175,8 +174,7 @@ async fn settings(
 
 /// The settings of RudderStack's browser and mobile libraries. They turn off the libraries' reports to RudderStack.
 async fn source_config(State(api): State<HooksService>, uri: Uri, headers: HeaderMap) -> Response {
-    let key = basic_user(&headers).or_else(|| key_in_query(&uri));
-    let key = key.unwrap_or_default();
+    let key = basic_user(&headers).or_else(|| key_in_query(&uri)).unwrap_or_default();
     configuration(&api, &key, &headers, |name| {
         let off = json!({ "enabled": false });
         json!({ "source": {
@@ -246,8 +244,8 @@ async fn read(
             _ => refusal,
         };
         let encoding = text(&headers, &header::CONTENT_ENCODING).unwrap_or_default();
-        let body = body.and_then(|body| Ok(decompress(encoding, &body, limit)?));
-        let body = body.map_err(unreadable)?;
+        let body =
+            body.and_then(|body| Ok(decompress(encoding, &body, limit)?)).map_err(unreadable)?;
         let envelope = Envelope::parse(&body).map_err(|error| unreadable(error.into()))?;
         let key = key.as_deref().or(envelope.write_key.as_deref());
         let mut intake = find(api, key.unwrap_or_default())?;

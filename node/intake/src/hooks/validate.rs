@@ -192,8 +192,7 @@ fn write_key(hook: &v1::Hook, key: &v1::WriteKey) -> Result<(), Status> {
         "hook.write_key.traits",
         "expected up to 64 traits, and only for a browser key; a server key sets every trait",
     )?;
-    let traits = key.traits.iter().map(String::as_str);
-    let mut names = traits.chain([user, anonymous]);
+    let mut names = key.traits.iter().map(String::as_str).chain([user, anonymous]);
     match names.find(|name| key.browser && affects_consent(name)) {
         Some(name) => Err(invalid_field(
             "hook.write_key",

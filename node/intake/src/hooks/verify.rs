@@ -54,8 +54,7 @@ pub(super) fn named_secret(
     check: &v1::HookCheck,
 ) -> Result<Option<String>, Refusal> {
     let secrets = api.catalog.secrets(workspace);
-    let secret = secrets.read(&check.secret_env, &check.secret_file);
-    secret.map_err(Refusal::unavailable)
+    secrets.read(&check.secret_env, &check.secret_file).map_err(Refusal::unavailable)
 }
 
 /// Checks a request to a hook that has no document. `generated` is used if the check names no secret.

@@ -38,15 +38,18 @@ pub(super) fn preset(preset: &Preset) -> Result<v1::Preset, String> {
     };
     let mut credentials = Vec::new();
     if described.outgoing {
-        let parsed =
-            values.fill(&files.endpoint).and_then(|text| endpoint::Definition::parse(&text));
-        let definition = parsed.map_err(|why| format!("endpoint.yaml: {why}"))?;
+        let definition = values
+            .fill(&files.endpoint)
+            .and_then(|text| endpoint::Definition::parse(&text))
+            .map_err(|why| format!("endpoint.yaml: {why}"))?;
         described.operations = operations("", &definition);
         credentials = definition.credentials();
     }
     if described.incoming {
-        let parsed = values.fill(&files.hook).and_then(|text| hook::Definition::parse(&text));
-        let definition = parsed.map_err(|why| format!("hook.yaml: {why}"))?;
+        let definition = values
+            .fill(&files.hook)
+            .and_then(|text| hook::Definition::parse(&text))
+            .map_err(|why| format!("hook.yaml: {why}"))?;
         credentials.extend(definition.needs_secret().then_some(WEBHOOK_SECRET));
     }
     for name in credentials {

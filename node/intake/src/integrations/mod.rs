@@ -62,8 +62,9 @@ impl Record {
 async fn blocking<T: Send + 'static>(
     work: impl FnOnce() -> T + Send + 'static,
 ) -> Result<T, Status> {
-    let done = tokio::task::spawn_blocking(work).await;
-    done.map_err(|error| with_reason(Code::Internal, "internal", error.to_string()))
+    tokio::task::spawn_blocking(work)
+        .await
+        .map_err(|error| with_reason(Code::Internal, "internal", error.to_string()))
 }
 
 impl IntegrationsService {
@@ -124,8 +125,12 @@ impl IntegrationsService {
                 save,
             }))
         };
-        let changed = self.api.catalog.change_texts(TextKind::Integration, by, call.left(), change);
-        changed.await.map(drop).map_err(errors::not_changed)
+        self.api
+            .catalog
+            .change_texts(TextKind::Integration, by, call.left(), change)
+            .await
+            .map(drop)
+            .map_err(errors::not_changed)
     }
 
     /// Deletes an integration's hook, its endpoint or both. The endpoint goes first, because it may be in use.
@@ -170,8 +175,9 @@ impl IntegrationsService {
         let endpoint = endpoint.unwrap_or_default();
         let mut credentials = endpoint.credentials;
         let rate = hook.as_ref().map_or(0.0, |hook| hook.rate);
-        let check = hook.and_then(|hook| hook.check);
-        let check = check.filter(|c| !c.secret_env.is_empty() || !c.secret_file.is_empty());
+        let check = hook
+            .and_then(|hook| hook.check)
+            .filter(|c| !c.secret_env.is_empty() || !c.secret_file.is_empty());
         credentials.extend(check.map(|check| v1::EndpointCredential {
             name: WEBHOOK_SECRET.to_owned(),
             env: check.secret_env,

@@ -14,8 +14,8 @@ pub(super) fn find(
     endpoint: Option<v1::Endpoint>,
 ) -> v1::IntegrationOverrides {
     let preset = Preset::parse(record.files.clone()).ok();
-    let values = preset.as_ref();
-    let values = values.and_then(|preset| preset.values(&record.settings, &record.url).ok());
+    let values =
+        preset.as_ref().and_then(|preset| preset.values(&record.settings, &record.url).ok());
     // What cannot be generated any more counts as unedited, so that an update repairs it.
     let differs = |stored: &str, file: &str| {
         let generated = values.as_ref().and_then(|values| values.fill(file).ok());

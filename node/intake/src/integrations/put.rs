@@ -121,8 +121,10 @@ fn check_credentials(
 /// Warns if the workspace keeps the application's IDs apart from email addresses.
 fn identity_warning(preset: &Preset, identity: Option<&Settings>) -> Option<String> {
     let is_linked = |name: &str| identity.is_some_and(|identity| identity.rank(name).is_some());
-    let mut names = preset.person_identifiers().into_iter();
-    let name = names.find(|name| !is_linked(name) || !is_linked("email"))?;
+    let name = preset
+        .person_identifiers()
+        .into_iter()
+        .find(|name| !is_linked(name) || !is_linked("email"))?;
     let remedy = match identity {
         None => format!("run `sojourn identity put {name} email`"),
         Some(_) => "list both with `sojourn identity put`".to_owned(),
@@ -320,11 +322,11 @@ impl IntegrationsService {
                 .push(format!("{why}; webhooks will be refused until every node can read it"));
         }
         let state = self.api.catalog.state();
-        let stored = integration
+        let unset = integration
             .credentials
             .iter()
-            .filter_map(|c| sojourn_engine::secrets::stored_name(&c.file));
-        let unset = stored.filter(|name| state.secrets.get(space, name).is_none());
+            .filter_map(|c| sojourn_engine::secrets::stored_name(&c.file))
+            .filter(|name| state.secrets.get(space, name).is_none());
         for why in unset.filter_map(|name| secrets.decrypt(name).err()) {
             let quoting = response.warnings.iter().filter(|text| text.contains(&why));
             response.secret_warnings.extend(quoting.cloned());

@@ -87,8 +87,8 @@ impl SignalTypesService {
 
     fn live_journeys(&self, space: &str) -> Vec<Arc<Compiled>> {
         let view = self.api.catalog.newest();
-        let journeys = view.workspace(space).into_iter();
-        journeys
+        view.workspace(space)
+            .into_iter()
             .flat_map(|workspace| workspace.journeys.values())
             .filter(|journey| !journey.deleted)
             .filter_map(|journey| journey.live()?.compiled.as_ref().ok().cloned())

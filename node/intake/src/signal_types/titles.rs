@@ -34,16 +34,19 @@ fn validate(titles: &[v1::TypeTitle]) -> Result<(), Status> {
 
 /// The requested titles that differ from the stored ones.
 fn changes(titles: &Titles, space: &str, request: &v1::PutTitlesRequest) -> Vec<CatalogTitle> {
-    let new = request.titles.iter().filter(|one| {
-        let now = titles.get(space, &one.r#type);
-        now != Some(&one.title).filter(|title| !title.is_empty()).map(String::as_str)
-            && !(request.only_new && now.is_some())
-    });
-    let new = new.map(|one| CatalogTitle {
-        workspace: space.to_owned(),
-        r#type: one.r#type.clone(),
-        title: one.title.clone(),
-    });
+    let new = request
+        .titles
+        .iter()
+        .filter(|one| {
+            let now = titles.get(space, &one.r#type);
+            now != Some(&one.title).filter(|title| !title.is_empty()).map(String::as_str)
+                && !(request.only_new && now.is_some())
+        })
+        .map(|one| CatalogTitle {
+            workspace: space.to_owned(),
+            r#type: one.r#type.clone(),
+            title: one.title.clone(),
+        });
     new.collect()
 }
 
@@ -61,8 +64,11 @@ pub(crate) async fn put(
         let titles = &state.titles;
         let new = changes(titles, space, request);
         changed = u32::try_from(new.len()).unwrap_or(u32::MAX);
-        let types = titles.of(space).map(|(kind, _)| kind);
-        let types: BTreeSet<&str> = types.chain(new.iter().map(|one| &*one.r#type)).collect();
+        let types: BTreeSet<&str> = titles
+            .of(space)
+            .map(|(kind, _)| kind)
+            .chain(new.iter().map(|one| &*one.r#type))
+            .collect();
         if types.len() > limits::TITLES {
             return Err(format!(
                 "workspace {space} would have titles for {} types; the limit is {}",

@@ -83,8 +83,9 @@ impl Answered {
             });
         }
         let batch = v1::SendBatchRequest { workspace: space.to_owned(), signals: valid };
-        let sent = send_batch(api, CallContext::internal(), batch).await;
-        let sent = sent.map_err(|status| refused(StatusCode::PAYLOAD_TOO_LARGE, status.message()));
+        let sent = send_batch(api, CallContext::internal(), batch)
+            .await
+            .map_err(|status| refused(StatusCode::PAYLOAD_TOO_LARGE, status.message()));
         let mut sent = sent?.results.into_iter();
         let answers = answers.into_iter().map(|invalid| {
             // there are as many results as signals
@@ -105,8 +106,11 @@ impl Answered {
     /// nothing needs to be sent again and at least one signal was accepted (or the batch was empty).
     pub fn all(self) -> Response {
         let none_accepted = self.0.iter().all(|item| item.code != StatusCode::OK);
-        let failures = self.0.iter().filter(|item| none_accepted || item.retry_after.is_some());
-        let worst = failures.max_by_key(|item| (item.retry_after.is_some(), item.code.as_u16()));
+        let worst = self
+            .0
+            .iter()
+            .filter(|item| none_accepted || item.retry_after.is_some())
+            .max_by_key(|item| (item.retry_after.is_some(), item.code.as_u16()));
         let (code, retry_after) = worst.map_or((StatusCode::OK, None), |i| (i.code, i.retry_after));
         let results: Vec<Value> = self.0.into_iter().map(|item| item.body).collect();
         respond(code, retry_after, results.into())

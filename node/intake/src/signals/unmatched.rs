@@ -126,12 +126,11 @@ pub async fn list(
         let here = |shard: Arc<Shard>, _| async move {
             let filter = filter.clone();
             // history may have to be read from disk
-            let scanned =
-                tokio::task::spawn_blocking(move || scan(&shard, &filter, from, room, until));
-            let (signals, stopped) = scanned
-                .await
-                .map_err(|e| Status::internal(e.to_string()))?
-                .map_err(|e| unreadable(&e))?;
+            let (signals, stopped) =
+                tokio::task::spawn_blocking(move || scan(&shard, &filter, from, room, until))
+                    .await
+                    .map_err(|e| Status::internal(e.to_string()))?
+                    .map_err(|e| unreadable(&e))?;
             Ok(v1::ListUnmatchedResponse {
                 signals,
                 next_page_token: stopped.map(at).encode(),
@@ -180,17 +179,16 @@ fn sample(api: &ApiContext, filter: &Filter) -> Vec<v1::NoMatchSample> {
         return Vec::new();
     }
     let all = api.shards.all();
-    let all = all.iter().flat_map(|s| s.context.no_match_sample());
     let mut newest: Vec<_> = all
+        .iter()
+        .flat_map(|s| s.context.no_match_sample())
         .filter(|n| n.workspace == filter.workspace)
         .filter(|n| filter.kind.is_empty() || n.signal.r#type == filter.kind)
         .filter(|n| filter.is_named(&n.signal.r#type))
         .collect();
     newest.sort_by_key(|n| std::cmp::Reverse(n.at));
     newest.truncate(limits::PAGE);
-    let shown =
-        newest.into_iter().map(|n| v1::NoMatchSample { at: n.at.0, signal: Some(n.signal) });
-    shown.collect()
+    newest.into_iter().map(|n| v1::NoMatchSample { at: n.at.0, signal: Some(n.signal) }).collect()
 }
 
 /// Fills a page from one shard. If the page fills up or times out, also returns the position before which to continue.
@@ -269,8 +267,7 @@ fn is_erased(shard: &Shard, signal: &stored::UnmatchedSignal) -> bool {
 fn expecting(found: Vec<stored::UnmatchedSignal>, view: &View) -> Vec<stored::UnmatchedSignal> {
     let names = |s: &stored::UnmatchedSignal| {
         let workspace = view.workspace(&s.workspace);
-        let compiled = workspace.and_then(|w| w.version(&s.journey, s.version));
-        compiled.is_some_and(|c| c.names(&s.r#type))
+        workspace.and_then(|w| w.version(&s.journey, s.version)).is_some_and(|c| c.names(&s.r#type))
     };
     let of_one = found.chunk_by(|a, b| (a.index, a.sub) == (b.index, b.sub));
     let expecting = of_one.flat_map(|signals| {

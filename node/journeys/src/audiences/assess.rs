@@ -150,8 +150,10 @@ impl Campaign {
         let affected = super::knock_on::affected(space, &self.kind, &before, &plan);
         let others = affected.iter().map(|journey| journey.name.clone());
         let scheduled = Catalog::audiences(space).scheduled_since(space, &before, &plan.customer);
-        let others = others.chain(scheduled.into_iter().map(|(journey, _)| journey));
-        let others: BTreeSet<String> = others.filter(|name| *name != self.journey).collect();
+        let others: BTreeSet<String> = others
+            .chain(scheduled.into_iter().map(|(journey, _)| journey))
+            .filter(|name| *name != self.journey)
+            .collect();
         let forecast = Forecast {
             context: &api.actions,
             shard: &shard.context,
@@ -168,8 +170,8 @@ impl Campaign {
                 .extend(forecast.messages(journey, started.as_ref()).map_err(|e| unreadable(&e))?);
         }
         let contacted = messages.iter().any(Result::is_ok);
-        let refusal = messages.into_iter().find_map(Result::err).filter(|_| !contacted);
-        let reason = refusal.map(|why| why.reason);
+        let reason =
+            messages.into_iter().find_map(Result::err).filter(|_| !contacted).map(|why| why.reason);
         Ok(v1::Enrolment {
             contacted,
             other_journeys: others.into_iter().collect(),

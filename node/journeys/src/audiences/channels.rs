@@ -13,12 +13,14 @@ const PHONE_WORDS: [&str; 5] = ["phone", "mobile", "sms", "whatsapp", "twilio"];
 /// The channels of a journey, and of the others that react to its entry signals.
 pub(super) fn of(api: &ApiContext, space: &str, journey: &Compiled) -> AudienceChannels {
     let view = api.catalog.newest();
-    let all = view.workspace(space).into_iter().flat_map(|workspace| workspace.journeys.values());
-    let live =
-        all.filter(|other| !other.deleted).filter_map(|other| other.live()?.compiled.clone().ok());
+    let live = view
+        .workspace(space)
+        .into_iter()
+        .flat_map(|workspace| workspace.journeys.values())
+        .filter(|other| !other.deleted)
+        .filter_map(|other| other.live()?.compiled.clone().ok());
     let affected = Vec::from_iter(live.filter(|other| {
-        let mut kinds = journey.entry.iter().flat_map(|rule| &rule.on);
-        kinds.any(|kind| {
+        journey.entry.iter().flat_map(|rule| &rule.on).any(|kind| {
             other.listens.contains(kind) || other.entry.iter().any(|rule| rule.on.contains(kind))
         })
     }));

@@ -57,9 +57,10 @@ impl Unseen {
         let seen = &api.shards.signal_types;
         // Another node may have received them.
         signal_types::sync::refresh(&api.membership).await;
-        let types = audience.signal_types().into_iter();
-        let types =
-            types.filter(|kind| !is_built_in(kind) && seen.last_seen(space, kind).is_none());
+        let types = audience
+            .signal_types()
+            .into_iter()
+            .filter(|kind| !is_built_in(kind) && seen.last_seen(space, kind).is_none());
         let days = api.catalog.newest().workspace_or_empty(space).history_days;
         let kept = days.map(|days| Span::from_seconds(i64::from(days) * 86_400));
         let expired = kept.and_then(|kept| audience.retention_warning(kept));
@@ -69,8 +70,10 @@ impl Unseen {
             }),
             types: types.map(str::to_owned).collect(),
             discarded: seen.discard_warning(space, |kind, at| {
-                let mut measures = audience.measures().iter();
-                measures.any(|measure| measure.counts(kind, at, sojourn_engine::clock::wall()))
+                audience
+                    .measures()
+                    .iter()
+                    .any(|measure| measure.counts(kind, at, sojourn_engine::clock::wall()))
             }),
             attributes: seen.names(space).unset_attributes([&audience.when]),
         }
@@ -201,8 +204,9 @@ pub(super) async fn put(
             return Err(with_reason(Code::Aborted, "conflict", text));
         }
         require_no_broadcast(state, space, name)?;
-        let room = index(view, space).check_room(&audience);
-        room.map_err(|why| with_reason(Code::FailedPrecondition, "refused", why))?;
+        index(view, space)
+            .check_room(&audience)
+            .map_err(|why| with_reason(Code::FailedPrecondition, "refused", why))?;
         Ok(Step::Change(Box::new(DraftChange {
             workspace: space.to_owned(),
             journey: name.to_owned(),

@@ -48,10 +48,9 @@ async fn resolve_one(
     for identifier in &identifiers {
         found.extend(commands::resolve(api, call, &campaign.workspace, identifier).await?);
     }
-    let with_run = found.iter().find(|customer| {
-        let mut runs = customer.runs.iter();
-        runs.any(|run| run.journey == campaign.journey)
-    });
+    let with_run = found
+        .iter()
+        .find(|customer| customer.runs.iter().any(|run| run.journey == campaign.journey));
     if let Some(customer) = with_run.or(found.first()) {
         candidate.customer = CustomerKey::new(&campaign.workspace, customer.key.clone());
     }

@@ -91,8 +91,7 @@ async fn page(
         };
         let call = call.of_shard(number);
         let method = rpc::audiences::ListMembers;
-        let part = api.owners.read(&call, number, &request, None, here, method);
-        let part = part.await?;
+        let part = api.owners.read(&call, number, &request, None, here, method).await?;
         page.members.extend(part.members);
         page.hashes.extend(part.hashes);
         page.next_page_token = part.next_page_token;
@@ -124,8 +123,11 @@ fn of_shard(
             bytes += size_of_val(&hash);
             page.hashes.push(hash);
         } else {
-            let attributes = customer.attributes.iter().filter(|_| request.attributes);
-            let attributes = attributes.map(|(name, one)| (name.clone(), one.value.to_text()));
+            let attributes = customer
+                .attributes
+                .iter()
+                .filter(|_| request.attributes)
+                .map(|(name, one)| (name.clone(), one.value.to_text()));
             let member = v1::AudienceCustomer {
                 since: Some(membership.since.0),
                 leaves_at: membership.next.map(|next| next.0),

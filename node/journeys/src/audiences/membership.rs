@@ -58,11 +58,14 @@ pub(super) fn to_proto(audience: &str, membership: &Membership) -> v1::AudienceM
 
 /// All of a customer's memberships, sorted by audience.
 pub(crate) fn all_to_proto(index: &Audiences, customer: &Customer) -> Vec<v1::AudienceMembership> {
-    let all = index.all().iter().filter_map(|saved| {
-        let membership = customer.audiences.get(saved.audience.key())?;
-        Some(to_proto(&saved.audience.name, membership))
-    });
-    let mut all: Vec<_> = all.collect();
+    let mut all: Vec<_> = index
+        .all()
+        .iter()
+        .filter_map(|saved| {
+            let membership = customer.audiences.get(saved.audience.key())?;
+            Some(to_proto(&saved.audience.name, membership))
+        })
+        .collect();
     all.sort_by(|a, b| a.audience.cmp(&b.audience));
     all
 }

@@ -201,8 +201,8 @@ fn campaign(api: &ApiContext, request: &v1::EnrolRequest) -> Result<Campaign, St
     }
     let data = object(&request.data).map_err(|why| errors::invalid_field("data", why))?;
     let (version, journey) = live(api, space, &request.journey)?;
-    let rules = journey.entry.iter();
-    let mut entries: BTreeSet<&str> = rules.flat_map(|r| &r.on).map(String::as_str).collect();
+    let mut entries: BTreeSet<&str> =
+        journey.entry.iter().flat_map(|r| &r.on).map(String::as_str).collect();
     entries.retain(|kind| !sojourn_journey::notice::is_internal(kind));
     let kind = match (request.r#type.as_str(), entries.first()) {
         ("", Some(only)) if entries.len() == 1 => *only,
@@ -252,8 +252,12 @@ fn unless_started(journey: &str, item: v1::ItemResult) -> Option<v1::Enrolment> 
         }
         None => return Some(result(Retry, "the outcome is unknown")),
     };
-    let own = receipt.parts.into_iter().filter(|p| p.journey == journey);
-    let mut fates: Vec<Fate> = own.filter_map(|part| part.fate?.fate).collect();
+    let mut fates: Vec<Fate> = receipt
+        .parts
+        .into_iter()
+        .filter(|p| p.journey == journey)
+        .filter_map(|part| part.fate?.fate)
+        .collect();
     if fates.iter().any(|fate| matches!(fate, Fate::Started(_))) {
         let repeated = || result(AlreadyEnrolled, assess::REPEATED);
         return receipt.duplicate.then(repeated);

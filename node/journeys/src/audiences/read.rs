@@ -71,8 +71,7 @@ fn page(
     let columns = if request.columns.is_empty() {
         file.propose(hints)
     } else {
-        let described = file.describe(request.columns);
-        described.map_err(|why| errors::invalid_field("columns", why))?
+        file.describe(request.columns).map_err(|why| errors::invalid_field("columns", why))?
     };
     let mut response = v1::ReadAudienceResponse {
         total: file.row_count() as u32,
@@ -154,12 +153,15 @@ fn top_level<'a>(
 
 /// The expressions that can read a journey's entry signal.
 fn entry_expressions(journey: &Compiled) -> Vec<&Expression> {
-    let rules = journey.entry.iter();
-    let mut all: Vec<&Expression> = rules.flat_map(|r| r.where_.iter().chain(&r.when)).collect();
+    let mut all: Vec<&Expression> =
+        journey.entry.iter().flat_map(|r| r.where_.iter().chain(&r.when)).collect();
     all.extend(&journey.instance_key);
     all.extend(journey.variables.iter().filter_map(|v| v.from.as_ref()));
-    let stages = journey.entry.iter().filter_map(|rule| journey.stages.get(rule.stage));
-    let actions = stages.flat_map(|stage| &stage.enter);
+    let actions = journey
+        .entry
+        .iter()
+        .filter_map(|rule| journey.stages.get(rule.stage))
+        .flat_map(|stage| &stage.enter);
     all.extend(body_expressions(actions.map(|action| &action.body).collect()));
     all
 }

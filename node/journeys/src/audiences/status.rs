@@ -49,8 +49,10 @@ pub(super) fn definition(
     let view = api.catalog.newest();
     let state = api.catalog.state();
     let index = index(&view, space);
-    let found = index.get(name).zip(state.audiences.get(space, name));
-    let (saved, stored) = found.ok_or_else(|| not_found(space, name))?;
+    let (saved, stored) = index
+        .get(name)
+        .zip(state.audiences.get(space, name))
+        .ok_or_else(|| not_found(space, name))?;
     let journeys = usage::by_audience(&view, space).remove(name);
     Ok(v1::Audience { text: stored.text.clone(), ..to_proto(&state, space, saved, journeys) })
 }

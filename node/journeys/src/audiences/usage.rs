@@ -16,17 +16,23 @@ use tokio::time::Instant;
 use tonic::{Code, Status};
 
 fn journeys(view: &View, space: &str) -> Vec<Arc<JourneyView>> {
-    let all = view.workspace(space).into_iter();
-    let all = all.flat_map(|workspace| workspace.journeys.values());
-    all.filter(|journey| !journey.deleted).cloned().collect()
+    view.workspace(space)
+        .into_iter()
+        .flat_map(|workspace| workspace.journeys.values())
+        .filter(|journey| !journey.deleted)
+        .cloned()
+        .collect()
 }
 
 /// For each audience, the journeys that name it in a version that customers can enter.
 pub(super) fn by_audience(view: &View, space: &str) -> BTreeMap<String, Vec<String>> {
     let mut users: BTreeMap<String, Vec<String>> = BTreeMap::new();
     for journey in journeys(view, space) {
-        let open = journey.open_versions().flat_map(|v| &v.compiled);
-        let names: BTreeSet<&str> = open.flat_map(|compiled| compiled.audiences()).collect();
+        let names: BTreeSet<&str> = journey
+            .open_versions()
+            .flat_map(|v| &v.compiled)
+            .flat_map(|compiled| compiled.audiences())
+            .collect();
         for name in names {
             let users = users.entry(name.to_owned()).or_default();
             users.push(journey.name.clone());
@@ -38,8 +44,7 @@ pub(super) fn by_audience(view: &View, space: &str) -> BTreeMap<String, Vec<Stri
 /// The versions of each published journey that name an audience, for the journeys that have any. A journey counts even if
 /// it is deleted, because a deletion is undone if somebody has entered in the meantime.
 fn versions_naming<'a>(view: &'a View, space: &str, audience: &str) -> Vec<(&'a str, Vec<u32>)> {
-    let all = view.workspace(space).into_iter();
-    let all = all.flat_map(|workspace| workspace.journeys.values());
+    let all = view.workspace(space).into_iter().flat_map(|workspace| workspace.journeys.values());
     let mut found = Vec::new();
     for journey in all.filter(|journey| of_journey(&journey.name).is_none()) {
         let naming = journey.versions.values().filter(|version| {
@@ -91,8 +96,7 @@ pub(super) fn may_have_gained_executions(
     space: &str,
     audience: &str,
 ) -> bool {
-    let mut naming = versions_naming(view, space, audience).into_iter();
-    naming.any(|(journey, _)| {
+    versions_naming(view, space, audience).into_iter().any(|(journey, _)| {
         let stored = state.journeys.get(&(space.to_owned(), journey.to_owned()));
         stored.is_some_and(|stored| stored.live_position > position)
     })
@@ -106,8 +110,7 @@ pub(super) fn migration_to(
     audience: &str,
 ) -> Option<u64> {
     let naming = versions_naming(view, space, audience);
-    let mut unfinished = state.batches.of(space).filter(|batch| !has_ended(batch));
-    let found = unfinished.find(|batch| {
+    let found = state.batches.of(space).filter(|batch| !has_ended(batch)).find(|batch| {
         let (Some(Operation::Migrate(migration)), Some(filter)) = (operation(batch), &batch.filter)
         else {
             return false;

@@ -39,10 +39,12 @@ fn explain(known: &Known, name: &str) -> Result<v1::WhyAudienceResponse, Status>
     let context = &known.shard.context;
     let now = clock::wall();
     let index = index(&context.view(), &known.workspace);
-    let customer = caught_up(context, &index, known.hash, &known.customer, now);
-    let customer = customer.map_err(|error| unreadable(&error))?;
-    let found = index.get(name).zip(index.explain(name, &customer, now));
-    let (saved, explanation) = found.ok_or_else(|| not_found(&known.workspace, name))?;
+    let customer = caught_up(context, &index, known.hash, &known.customer, now)
+        .map_err(|error| unreadable(&error))?;
+    let (saved, explanation) = index
+        .get(name)
+        .zip(index.explain(name, &customer, now))
+        .ok_or_else(|| not_found(&known.workspace, name))?;
     let (state, missing, error) = match explanation.verdict.clone() {
         Verdict::Member => (State::Holds, Vec::new(), String::new()),
         Verdict::NotMember => (State::DoesNotHold, Vec::new(), String::new()),

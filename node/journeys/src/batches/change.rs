@@ -82,8 +82,7 @@ pub(crate) async fn start(
         batch.number = state.batches.last() + 1;
         Ok(Some(Change::Batch(batch.clone())))
     };
-    let changed = api.catalog.change(&request.actor, call.left(), prepare);
-    changed.await.map_err(errors::not_changed)?;
+    api.catalog.change(&request.actor, call.left(), prepare).await.map_err(errors::not_changed)?;
     if earlier.is_none() {
         checked?;
     }
@@ -196,8 +195,8 @@ async fn control(
         },
         Err(_) => Ok(None),
     };
-    let changed = api.catalog.change(actor, call.left(), prepare).await;
-    let position = changed.map_err(errors::not_changed)?;
+    let position =
+        api.catalog.change(actor, call.left(), prepare).await.map_err(errors::not_changed)?;
     let batch = find(&api.catalog.state(), space, request.number)?.clone();
     // A shard that does not have the change by then has no owner, and is reported as missing.
     lagging(api, position, Instant::now() + call.left() / 3).await;

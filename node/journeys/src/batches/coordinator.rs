@@ -85,8 +85,7 @@ impl Cluster for BatchesService {
         Box::pin(async move {
             let until = Instant::now() + within;
             let call = CallContext { within, last: until, until, ..CallContext::internal() };
-            let answer = ask(self, &call, &request).await;
-            answer.map_err(|status| status.message().to_owned())
+            ask(self, &call, &request).await.map_err(|status| status.message().to_owned())
         })
     }
 
@@ -95,8 +94,9 @@ impl Cluster for BatchesService {
         batch: &'a CatalogBatch,
     ) -> BoxFuture<'a, Result<Vec<Vec<u64>>, String>> {
         Box::pin(async move {
-            let found = reach::choices(self, batch).await;
-            found.map_err(|status| format!("looking for shared addresses: {}", status.message()))
+            reach::choices(self, batch)
+                .await
+                .map_err(|status| format!("looking for shared addresses: {}", status.message()))
         })
     }
 
@@ -108,8 +108,10 @@ impl Cluster for BatchesService {
                 has_changed = batch.is_some();
                 Ok(batch.map(Change::Batch))
             };
-            let changed = self.catalog.change("sojourn", limits::DEADLINE, prepare);
-            changed.await.map_err(|error| error.to_string())?;
+            self.catalog
+                .change("sojourn", limits::DEADLINE, prepare)
+                .await
+                .map_err(|error| error.to_string())?;
             Ok(has_changed)
         })
     }

@@ -68,8 +68,10 @@ pub(super) async fn enrol(
             batch.number = state.batches.last() + 1;
             Ok(Some(Change::Batch(batch.clone())))
         };
-        let changed = api.catalog.change(&request.actor, call.left(), prepare);
-        changed.await.map_err(errors::not_changed)?;
+        api.catalog
+            .change(&request.actor, call.left(), prepare)
+            .await
+            .map_err(errors::not_changed)?;
     }
     if let Some(other) = earlier.as_ref().filter(|b| enrolment(b) != Some(&enrol)) {
         let text = format!(

@@ -159,8 +159,10 @@ pub(super) async fn choices(
     batch: &CatalogBatch,
 ) -> Result<Vec<Vec<u64>>, Status> {
     let (state, space) = (api.catalog.state(), &batch.workspace);
-    let found = enrolment(batch).and_then(|enrol| state.broadcasts.get(space, &enrol.broadcast));
-    let Some(broadcast) = found.filter(|broadcast| is_once_per_address(broadcast)) else {
+    let Some(broadcast) = enrolment(batch)
+        .and_then(|enrol| state.broadcasts.get(space, &enrol.broadcast))
+        .filter(|broadcast| is_once_per_address(broadcast))
+    else {
         return Ok(Vec::new());
     };
     let wanted = CountMembers { batch: batch.number, ..of_broadcast(&state, broadcast)? };
@@ -227,8 +229,9 @@ pub(super) async fn of_shard(
     };
     let api = api.api.clone();
     let wanted = wanted.clone();
-    let scanned = tokio::task::spawn_blocking(move || scan(&api, &shard, &wanted, until));
-    scanned.await.map_err(|error| error.to_string())?
+    tokio::task::spawn_blocking(move || scan(&api, &shard, &wanted, until))
+        .await
+        .map_err(|error| error.to_string())?
 }
 
 /// Counts a broadcast's pending emails on one shard. Emails with its template that are being sent count too.
@@ -242,8 +245,12 @@ pub(super) async fn unsent(
     let until = Instant::now() + limits::DEADLINE / 2;
     let count = move || shard.count_messages(&space, Some(&template), until);
     let status = tokio::task::spawn_blocking(count).await.map_err(|error| error.to_string())?;
-    let own = status.waiting.iter().filter(|group| group.journey == journey);
-    let waiting: u64 = own.map(|group| group.count).sum();
+    let waiting: u64 = status
+        .waiting
+        .iter()
+        .filter(|group| group.journey == journey)
+        .map(|group| group.count)
+        .sum();
     Ok(BatchAnswer {
         total: waiting + status.in_flight + u64::from(status.partial),
         ..BatchAnswer::default()

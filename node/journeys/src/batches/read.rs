@@ -60,8 +60,10 @@ fn to_proto(batch: &CatalogBatch, progress: &Progress) -> v1::Batch {
         missing_shards: Vec::new(),
     };
     if is_in_progress(batch) {
-        let lists = progress.lists.iter();
-        let own = lists.filter(|list| (list.batch, list.attempt) == (batch.number, batch.attempt));
+        let own = progress
+            .lists
+            .iter()
+            .filter(|list| (list.batch, list.attempt) == (batch.number, batch.attempt));
         let (counts, reasons) = summarise(own.flat_map(|list| &list.reasons));
         (shown.counts, shown.reasons) = (Some(counts), reasons);
         shown.missing_shards.clone_from(&progress.missing_shards);
@@ -87,8 +89,11 @@ pub(crate) async fn committed(
     api: &BatchesService,
     call: &CallContext,
 ) -> Result<Arc<CatalogState>, Status> {
-    let confirmed = api.catalog.group().read_index(call.until).await;
-    confirmed.map_err(|e| with_reason(Code::Unavailable, errors::NOT_OWNER, e.to_string()))?;
+    api.catalog
+        .group()
+        .read_index(call.until)
+        .await
+        .map_err(|e| with_reason(Code::Unavailable, errors::NOT_OWNER, e.to_string()))?;
     Ok(api.catalog.state())
 }
 

@@ -64,8 +64,9 @@ fn require(
 ) -> Result<(), Status> {
     let access = api.catalog.access();
     for permission in needed {
-        let allowed = call.caller.require(&access, *permission, workspace);
-        allowed.map_err(|status| refused(api, &call.caller, rpc, workspace, status))?;
+        call.caller
+            .require(&access, *permission, workspace)
+            .map_err(|status| refused(api, &call.caller, rpc, workspace, status))?;
     }
     Ok(())
 }
@@ -84,8 +85,7 @@ pub(super) async fn record(request: v1::PreviewBatchRequest) -> Result<CatalogBa
         return Err(invalid_field("filter", text));
     }
     for (i, id) in request.executions.iter().enumerate() {
-        let parsed = id.parse::<ExecutionId>();
-        parsed.map_err(|why| invalid_field(&format!("executions[{i}]"), why))?;
+        id.parse::<ExecutionId>().map_err(|why| invalid_field(&format!("executions[{i}]"), why))?;
     }
     Filter::of(space, request.filter.clone()).await?;
     let mut filter = request.filter.unwrap_or_default();
@@ -164,8 +164,10 @@ pub(super) fn against_catalog(api: &ApiContext, batch: &CatalogBatch) -> Result<
 }
 
 fn require_stage(journeys: &[Arc<JourneyView>], field: &str, stage: &str) -> Result<(), Status> {
-    let versions = journeys.iter().flat_map(|j| j.versions.values());
-    let mut compiled = versions.filter_map(|version| version.compiled.as_ref().ok());
+    let mut compiled = journeys
+        .iter()
+        .flat_map(|j| j.versions.values())
+        .filter_map(|version| version.compiled.as_ref().ok());
     if compiled.any(|compiled| compiled.by_name.contains_key(stage)) {
         return Ok(());
     }

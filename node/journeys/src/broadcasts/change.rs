@@ -86,14 +86,16 @@ async fn prepare(
         Box::pin(resend::check(api, call, state, space, &content.resend_of)).await?;
     if !content.topic.is_empty() {
         let policy = api.actions.contacts.policy(&api.actions, space).unwrap_or_default();
-        let known = policy.require_topic(&content.topic).map(drop);
-        known.map_err(|why| invalid_field("content.topic", why))?;
+        policy
+            .require_topic(&content.topic)
+            .map(drop)
+            .map_err(|why| invalid_field("content.topic", why))?;
     }
     let zone = state.workspaces.get(space).map(|w| w.time_zone.as_str());
     let zone = zone.filter(|zone| !zone.is_empty()).unwrap_or("UTC");
     let now = clock::wall();
-    let schedule = Schedule::new(&content.at, content.local, zone, now);
-    let schedule = schedule.map_err(|why| invalid_field("content.at", why))?;
+    let schedule = Schedule::new(&content.at, content.local, zone, now)
+        .map_err(|why| invalid_field("content.at", why))?;
     let v1::BroadcastContent { audience, template, topic, local, .. } = content;
     let text = broadcast::journey_text(name, audience, template, topic, *local);
     let journeys = JourneysService::from(api.api.clone());
@@ -199,8 +201,7 @@ async fn create(
             batch: None,
         })))
     };
-    let changed = api.catalog.change(by, call.left(), add).await;
-    changed.map_err(errors::not_changed)?;
+    api.catalog.change(by, call.left(), add).await.map_err(errors::not_changed)?;
     Ok(is_new)
 }
 
@@ -259,8 +260,7 @@ pub(super) async fn reschedule(
         // A repeated request may find that the first one has started it.
         _ => Ok(None),
     };
-    let changed = api.catalog.change(by, call.left(), replace).await;
-    changed.map_err(errors::not_changed)?;
+    api.catalog.change(by, call.left(), replace).await.map_err(errors::not_changed)?;
     let state = api.catalog.state();
     read::one(api, call, &state, find(&state, space, name)?).await
 }
@@ -310,8 +310,7 @@ async fn control(
         Some(old) => Ok(step.apply(old, &state.batches, clock::wall())?.map(Change::Broadcast)),
         None => Ok(None),
     };
-    let changed = api.catalog.change(by, call.left(), take).await;
-    let position = changed.map_err(errors::not_changed)?;
+    let position = api.catalog.change(by, call.left(), take).await.map_err(errors::not_changed)?;
     let state = api.catalog.state();
     let found = find(&state, space, &request.name)?;
     let behind = lagging(api, position, Instant::now() + call.left() / 3).await;

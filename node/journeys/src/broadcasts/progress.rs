@@ -27,8 +27,11 @@ impl Progress {
         }
         let reasons = batch.map_or(&broadcast.reasons, |batch| &batch.reasons);
         let with_reason = |wanted: Reason<'_>| -> u64 {
-            let matching = reasons.iter().filter(|one| Reason::of(&one.reason) == wanted);
-            matching.map(|one| one.count).sum()
+            reasons
+                .iter()
+                .filter(|one| Reason::of(&one.reason) == wanted)
+                .map(|one| one.count)
+                .sum()
         };
         // After a restore, members of an earlier list may have entered.
         let listed = broadcast.listed.unwrap_or(0).max(journey.started);

@@ -119,8 +119,9 @@ fn of_shard(
     let mut customers = Vec::new();
     for hash in hashes {
         let (bucket, _) = read::bucket(shard, hash)?;
-        let all = texts::of(&bucket, &wanted.workspace).map(|state| &*state.customer);
-        let matching = all.filter(|customer| wanted.matches(&identifiers(customer)));
+        let matching = texts::of(&bucket, &wanted.workspace)
+            .map(|state| &*state.customer)
+            .filter(|customer| wanted.matches(&identifiers(customer)));
         customers.extend(matching.map(found));
     }
     Ok(v1::FindCustomersResponse {

@@ -186,8 +186,8 @@ impl Search {
 
     fn candidates_in(&self, tables: &Tables, from: u64) -> Vec<(u64, bool)> {
         // The index has no attribute names, so it can check only the text of `name=text`.
-        let words = self.words.iter();
-        let texts = words.map(|word| word.split_once('=').map_or(&**word, |(_, text)| text));
+        let texts =
+            self.words.iter().map(|word| word.split_once('=').map_or(&**word, |(_, text)| text));
         let parts: Vec<Finder<'_>> = texts.clone().map(Finder::new).collect();
         let address = texts.clone().flat_map(texts::addresses).next();
         // An address, or else the longest word, is probably the rarest.
@@ -257,10 +257,13 @@ fn summary(
     passive: &[u32],
 ) -> v1::CustomerSummary {
     let customer = &*state.customer;
-    let attributes = customer.attributes.iter().filter(|_| search.with_attributes);
-    let attributes = attributes.map(|(name, one)| (name.clone(), shorten(&one.value.to_text())));
-    let active = customer.runs.iter().filter(|run| run.is_active());
-    let journeys: BTreeSet<String> = active.map(|run| run.journey.clone()).collect();
+    let attributes = customer
+        .attributes
+        .iter()
+        .filter(|_| search.with_attributes)
+        .map(|(name, one)| (name.clone(), shorten(&one.value.to_text())));
+    let journeys: BTreeSet<String> =
+        customer.runs.iter().filter(|run| run.is_active()).map(|run| run.journey.clone()).collect();
     let consent = catalog.map(|catalog| catalog.consent(&state.workspace, customer));
     let unsubscribed = match &consent {
         Some(consent) => consent.unsubscribed_at.is_some() && !consent.phone_only,
@@ -284,10 +287,11 @@ fn summary(
 /// The numbers that a shard's traces give to the types of things that are done to a customer.
 fn passive_types(shard: &Shard) -> Vec<u32> {
     let state = shard.context.state.lock();
-    let types = (1..).zip(state.traces.types());
-    let passive = types
-        .filter(|(_, kind)| [ENROLLED, "email.sent", "email.bounced"].contains(&kind.as_str()));
-    passive.map(|(number, _)| number).collect()
+    (1..)
+        .zip(state.traces.types())
+        .filter(|(_, kind)| [ENROLLED, "email.sent", "email.bounced"].contains(&kind.as_str()))
+        .map(|(number, _)| number)
+        .collect()
 }
 
 /// A merge brings the other customer's attributes, but not their trace.
@@ -301,8 +305,9 @@ fn last_activity(state: &CustomerState, ignored: &[u32]) -> Option<i64> {
 
 pub(crate) fn name(customer: &Customer) -> String {
     let attribute = |names: &[&str]| {
-        let attributes = customer.attributes.iter();
-        attributes
+        customer
+            .attributes
+            .iter()
             .filter(|(name, _)| names.contains(&squash(name).as_str()))
             .map(|(_, attribute)| attribute.value.to_text())
             .find(|text| !text.is_empty())

@@ -215,21 +215,23 @@ impl MessagesService {
         let page =
             at_catalog_owner(&self.api, call, rpc::batches::ListResults, None, &wanted, here)
                 .await?;
-        let members = page.results.into_iter().filter(|one| one.customer.is_some());
-        let messages = members.map(|member| MessageRecord {
-            status: MessageStatus::Skipped.into(),
-            reason: match outcome {
-                BatchOutcome::Cancelled => "the broadcast ended first".to_owned(),
-                _ => member.reason,
-            },
-            class: MessageClass::Broadcast.word().to_owned(),
-            channel: EMAIL.to_owned(),
-            created_at: broadcast.starts_at,
-            skipped_at: Some(broadcast.starts_at),
-            customer: member.customer,
-            journey: journey_name(&broadcast.name),
-            ..MessageRecord::default()
-        });
+        let messages =
+            page.results.into_iter().filter(|one| one.customer.is_some()).map(|member| {
+                MessageRecord {
+                    status: MessageStatus::Skipped.into(),
+                    reason: match outcome {
+                        BatchOutcome::Cancelled => "the broadcast ended first".to_owned(),
+                        _ => member.reason,
+                    },
+                    class: MessageClass::Broadcast.word().to_owned(),
+                    channel: EMAIL.to_owned(),
+                    created_at: broadcast.starts_at,
+                    skipped_at: Some(broadcast.starts_at),
+                    customer: member.customer,
+                    journey: journey_name(&broadcast.name),
+                    ..MessageRecord::default()
+                }
+            });
         // History has the full record, except after a cancellation or below feature level 10.
         let reads = stream::iter(Vec::from_iter(messages)).map(|listed| async move {
             let key = identifier_from(listed.customer.clone().unwrap_or_default());

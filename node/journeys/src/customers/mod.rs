@@ -35,8 +35,8 @@ fn shown(
     let record = &known.customer;
     let now = sojourn_engine::clock::wall();
     let index = index(&known.shard.context.view(), &known.workspace);
-    let current = membership::current(&known.shard, &index, known.hash, record, now);
-    let current = current.map_err(|e| unreadable(&e))?;
+    let current = membership::current(&known.shard, &index, known.hash, record, now)
+        .map_err(|e| unreadable(&e))?;
     let mut customer = customer_to(api, &known.workspace, &record.customer);
     archived::read_times(known, &mut customer.runs).map_err(|e| unreadable(&e))?;
     Ok(v1::GetCustomerResponse {

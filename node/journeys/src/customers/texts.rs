@@ -64,9 +64,9 @@ pub(super) fn addresses(text: &str) -> impl Iterator<Item = &str> {
 
 /// Hashes the bytes around each `@`. A text has every fingerprint that a part of it has.
 fn fingerprints(text: &[u8]) -> impl Iterator<Item = String> {
-    let around =
-        memchr::memchr_iter(b'@', text).filter_map(move |at| text.get(at.checked_sub(5)?..at + 5));
-    around.map(|bytes| format!("{:x}", xxhash_rust::xxh3::xxh3_64(bytes) as u32))
+    memchr::memchr_iter(b'@', text)
+        .filter_map(move |at| text.get(at.checked_sub(5)?..at + 5))
+        .map(|bytes| format!("{:x}", xxhash_rust::xxh3::xxh3_64(bytes) as u32))
 }
 
 /// One text per row. They share a buffer, so that a single pass searches all of them.
@@ -158,9 +158,9 @@ impl TextBlock {
 
     /// The hashes of a workspace's abridged rows.
     pub fn abridged(&self, workspace: u64) -> impl Iterator<Item = u64> {
-        let rows = (0..self.hashes.len())
-            .filter(move |row| self.abridged[*row] && self.workspaces[*row] == workspace);
-        rows.map(move |row| self.hashes[row])
+        (0..self.hashes.len())
+            .filter(move |row| self.abridged[*row] && self.workspaces[*row] == workspace)
+            .map(move |row| self.hashes[row])
     }
 
     pub fn is_abridged(&self, row: usize) -> bool {

@@ -99,16 +99,16 @@ impl ExecutionsService {
         call: &CallContext,
         order: &Order,
     ) -> Result<v1::CommandResponse, Status> {
-        let confirmed = shard.group.read_index(call.until).await;
-        confirmed.map_err(|e| {
+        shard.group.read_index(call.until).await.map_err(|e| {
             errors::with_reason(Code::Unavailable, errors::NOT_OWNER, e.to_string())
         })?;
         let target = order.target.at(call);
         let found = match as_it_is(&shard, &target) {
             Err(status) if is_redirect(&status) => {
                 let id = command_hash(target.hash, &order.command.id);
-                let first = read::first_answer(&*shard, target.hash, id);
-                let first = first.map_err(|e| unreadable(&e))?.ok_or(status)?;
+                let first = read::first_answer(&*shard, target.hash, id)
+                    .map_err(|e| unreadable(&e))?
+                    .ok_or(status)?;
                 return Ok(v1::CommandResponse {
                     execution: None,
                     position: Some(v1::Position { shard: shard.number.into(), index: first.index }),

@@ -96,8 +96,7 @@ fn of_shard(found: &Selection<'_>, by_stage: bool) -> v1::CountExecutionsRespons
         }
     });
     response.count = groups.iter().map(|group| group.count).sum();
-    let groups = groups.into_iter().zip(found.standings());
-    let used = groups.filter(|(group, _)| group.count > 0);
+    let used = groups.into_iter().zip(found.standings()).filter(|(group, _)| group.count > 0);
     response.stages = summed(used.map(|(group, standing)| group.into_proto(standing)));
     response
 }
@@ -131,11 +130,14 @@ impl Histogram {
     }
 
     fn buckets(&self) -> BTreeMap<i32, u64> {
-        let runs = self.runs.iter().enumerate();
-        let runs = runs.filter_map(|(number, run)| Some((number * RUN, run.as_deref()?)));
-        let counts = runs.flat_map(|(first, run)| (first as i32..).zip(run));
-        let used = counts.filter(|(_, count)| **count > 0);
-        used.map(|(bucket, n)| (bucket, u64::from(*n))).collect()
+        self.runs
+            .iter()
+            .enumerate()
+            .filter_map(|(number, run)| Some((number * RUN, run.as_deref()?)))
+            .flat_map(|(first, run)| (first as i32..).zip(run))
+            .filter(|(_, count)| **count > 0)
+            .map(|(bucket, n)| (bucket, u64::from(*n)))
+            .collect()
     }
 }
 

@@ -141,8 +141,7 @@ impl Filter {
     /// Whether the filter can match an ended execution.
     pub fn may_have_ended(&self) -> bool {
         let inside = |s: &Stands| matches!(s, Stands::Active | Stands::Held);
-        let mut parts = self.parts.iter();
-        parts.all(|p| p.statuses.is_empty() || !p.statuses.iter().all(inside))
+        self.parts.iter().all(|p| p.statuses.is_empty() || !p.statuses.iter().all(inside))
     }
 
     /// Checks the remaining criteria: any of the customer's identifiers, the stages visited and the condition. `known` caches
@@ -258,9 +257,10 @@ async fn part(wire: v1::ExecutionFilter) -> Result<Criteria, Status> {
 
 async fn condition(text: String) -> Result<Expression, Status> {
     let wrong = |why: String| errors::invalid_field("filter.where", why);
-    let parsed = tokio::task::spawn_blocking(move || Expression::parse(&text)).await;
-    let parsed = parsed.map_err(|e| Status::internal(e.to_string()))?;
-    let parsed = parsed.map_err(|refused| wrong(refused.message))?;
+    let parsed = tokio::task::spawn_blocking(move || Expression::parse(&text))
+        .await
+        .map_err(|e| Status::internal(e.to_string()))?
+        .map_err(|refused| wrong(refused.message))?;
     if parsed.uses("signal") {
         return Err(wrong(
             "a filter cannot read a signal: use vars, customer, execution, now or a fact".into(),

@@ -113,11 +113,10 @@ pub async fn list(
             let filter = filter.clone();
             // history may have to be read from disk
             let scanned =
-                tokio::task::spawn_blocking(move || scan(&shard, &filter, from, room, until));
-            let scanned = scanned
-                .await
-                .map_err(|e| Status::internal(e.to_string()))?
-                .map_err(|e| unreadable(&e))?;
+                tokio::task::spawn_blocking(move || scan(&shard, &filter, from, room, until))
+                    .await
+                    .map_err(|e| Status::internal(e.to_string()))?
+                    .map_err(|e| unreadable(&e))?;
             let token = scanned.stopped.map(at);
             Ok(v1::ListExecutionsResponse {
                 executions: scanned.found,

@@ -144,8 +144,7 @@ pub(crate) async fn ordered(
     let shown = room.count().max(1).min(all.len());
     let more = shown < all.len() || shown == page;
     all.truncate(shown);
-    let last = all.last().filter(|_| more);
-    let token = last.map(|(rank, _)| Token {
+    let token = all.last().filter(|_| more).map(|(rank, _)| Token {
         without: rank.without,
         time: rank.time,
         place: rank.place,
@@ -161,9 +160,9 @@ pub(crate) async fn ordered(
 
 /// An empty page's token is the number of empty pages so far, a dot, and the token of the page that is awaited.
 fn split_token(text: &str) -> (u32, &str) {
-    let parts = text.split_once('.');
-    let parts = parts.and_then(|(count, token)| Some((count.parse().ok()?, token)));
-    parts.unwrap_or((0, text))
+    text.split_once('.')
+        .and_then(|(count, token)| Some((count.parse().ok()?, token)))
+        .unwrap_or((0, text))
 }
 
 /// Like [`Order::of`], for an execution in its API form.

@@ -134,8 +134,10 @@ impl Selection<'_> {
 
     /// Visits the matching executions.
     pub fn each(&self, mut visit: impl FnMut(Row<'_>)) {
-        let standings = self.standings().iter().zip(&self.table.shared.workspaces);
-        let is_wanted: Vec<bool> = standings
+        let is_wanted: Vec<bool> = self
+            .standings()
+            .iter()
+            .zip(&self.table.shared.workspaces)
             .map(|(one, workspace)| self.filter.covers(workspace) && self.filter.standing(one))
             .collect();
         if !is_wanted.contains(&true) {

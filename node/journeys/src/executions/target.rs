@@ -298,8 +298,7 @@ pub async fn reading<T: Send + 'static>(
     read: impl FnOnce() -> Result<T, Status> + Send + 'static,
 ) -> Result<T, Status> {
     let read = sojourn_engine::catalog::rehearsal::inherit(read);
-    let read = tokio::task::spawn_blocking(read).await;
-    read.map_err(|e| Status::internal(e.to_string()))?
+    tokio::task::spawn_blocking(read).await.map_err(|e| Status::internal(e.to_string()))?
 }
 
 /// Runs `read` on the replica that has a target's record, following pointers. `method` repeats the call on another node.
@@ -358,8 +357,7 @@ pub fn find_customer(
 ) -> Result<Known, Status> {
     let bucket = target.bucket(&shard)?;
     let Some(customer) = bucket.iter().find(|c| target.is(c)).cloned() else {
-        let who = target.customer.as_ref();
-        let who = who.map_or_else(String::new, |c| format!(" {}", c.key));
+        let who = target.customer.as_ref().map_or_else(String::new, |c| format!(" {}", c.key));
         let text = format!("no customer{who} exists in workspace {}", target.workspace);
         return Err(with_reason(Code::NotFound, "not_found", text));
     };

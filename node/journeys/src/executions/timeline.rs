@@ -65,16 +65,21 @@ impl Asked {
         let filter = xxhash_rust::xxh3::xxh3_64(&whose);
         let mut kinds = Vec::new();
         for (i, kind) in request.kinds.iter().enumerate() {
-            let kind = v1::TimelineKind::try_from(*kind).ok();
-            let kind = kind.filter(|k| *k != v1::TimelineKind::Unspecified);
+            let kind = v1::TimelineKind::try_from(*kind)
+                .ok()
+                .filter(|k| *k != v1::TimelineKind::Unspecified);
             let field = || format!("kinds[{i}]");
             kinds.push(kind.ok_or_else(|| {
                 errors::invalid_field(&field(), "expected moves, signals, actions or by hand")
             })?);
         }
         let target = target(request.execution.clone())?;
-        let record = request.record.clone().map(|key| identifier("record", Some(key)));
-        let record = record.transpose()?.map(|key| CustomerKey::new(&target.workspace, key));
+        let record = request
+            .record
+            .clone()
+            .map(|key| identifier("record", Some(key)))
+            .transpose()?
+            .map(|key| CustomerKey::new(&target.workspace, key));
         if record.is_some() && reference.id.is_empty() && !reference.journey.is_empty() {
             return Err(errors::invalid_field("record", "select the execution by its ID"));
         }
@@ -242,8 +247,8 @@ fn is_of(
 ) -> bool {
     use sojourn_journey::event::EventKind as Event;
     use stored::cause::Cause;
-    let parts = decision.parts.iter().filter(|p| concerns(p));
-    let mut events = parts.flat_map(|p| &p.events).map(|e| &e.what);
+    let mut events =
+        decision.parts.iter().filter(|p| concerns(p)).flat_map(|p| &p.events).map(|e| &e.what);
     match kind {
         v1::TimelineKind::Unspecified => false,
         v1::TimelineKind::Moves => events.any(|e| {

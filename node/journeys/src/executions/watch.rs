@@ -62,8 +62,9 @@ impl Filter {
         if crate::linking::is_on(api, &self.workspace) {
             return None;
         }
-        let customer = self.customer.as_ref();
-        let hash = customer
+        let hash = self
+            .customer
+            .as_ref()
             .map(|c| customer_hash(&self.workspace, c))
             .or(self.execution.map(|id| id.customer))?;
         Some(api.shards.of(hash))

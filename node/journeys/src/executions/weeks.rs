@@ -81,12 +81,15 @@ fn count(
     bounds.dedup();
     let slice = |at: i64| bounds.partition_point(|bound| *bound <= at);
     let mut journeys = BTreeMap::new();
-    let standings = found.standings().iter().map(|standing| {
-        let next = journeys.len();
-        let journey = *journeys.entry(standing.journey.as_str()).or_insert(next);
-        (journey, standing.outcome == "converted")
-    });
-    let standings: Vec<(usize, bool)> = standings.collect();
+    let standings: Vec<(usize, bool)> = found
+        .standings()
+        .iter()
+        .map(|standing| {
+            let next = journeys.len();
+            let journey = *journeys.entry(standing.journey.as_str()).or_insert(next);
+            (journey, standing.outcome == "converted")
+        })
+        .collect();
     let mut counts = vec![vec![ActivityCounts::default(); bounds.len() + 1]; journeys.len()];
     found.each(|row| {
         let (journey, is_converted) = standings[row.standing];
@@ -125,8 +128,8 @@ fn add(period: &mut PeriodCounts, journey: &str, counts: &ActivityCounts) {
 
 /// The response with its periods and no counts.
 fn empty(request: &v1::CountByWeekRequest) -> Result<CountByWeekResponse, Status> {
-    let zone = sojourn_journey::reading::zone(&request.time_zone);
-    let zone = zone.map_err(|why| errors::invalid_field("time_zone", why))?;
+    let zone = sojourn_journey::reading::zone(&request.time_zone)
+        .map_err(|why| errors::invalid_field("time_zone", why))?;
     let weeks = match request.weeks {
         0 => DEFAULT_WEEKS,
         weeks if weeks <= limits::WEEKS => weeks,
@@ -135,8 +138,8 @@ fn empty(request: &v1::CountByWeekRequest) -> Result<CountByWeekResponse, Status
             return Err(errors::invalid_field("weeks", why));
         }
     };
-    let laid_out = lay_out(request.at(), &zone, weeks.into());
-    let mut all = laid_out.map_err(|_| errors::invalid_field("at", "the time is out of range"))?;
+    let mut all = lay_out(request.at(), &zone, weeks.into())
+        .map_err(|_| errors::invalid_field("at", "the time is out of range"))?;
     all.time_zone.clone_from(&request.time_zone);
     Ok(all)
 }

@@ -124,8 +124,8 @@ mod tests {
         let rounds = [(1, 2), (4_000, 4), (7, 9), (900, 3), (60_000, 1), (50, 3)];
         for (customers, rows) in rounds {
             let random = |n: u64| xxh3_64(&(n * 100_003 + customers).to_le_bytes());
-            let changed = (0..customers).map(|n| (random(n) % 3_000, (random(n) >> 32) % rows));
-            let changed: BTreeMap<u64, u64> = changed.collect();
+            let changed: BTreeMap<u64, u64> =
+                (0..customers).map(|n| (random(n) % 3_000, (random(n) >> 32) % rows)).collect();
             counts.extend(changed.clone());
             let hashes = Vec::from_iter(changed.keys().copied());
             let entries = changed.iter().flat_map(|(hash, n)| (0..*n).map(|_| (*hash, ())));

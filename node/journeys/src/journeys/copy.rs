@@ -151,8 +151,7 @@ impl JourneysService {
             response.missing_endpoints = missing(journey, endpoint_of, known.endpoints);
             response.missing_templates = missing(journey, template_of, known.templates);
             let saved = crate::audiences::index(&self.api.catalog.newest(), space);
-            let used = journey.audiences().into_iter();
-            let absent = used.filter(|name| saved.get(name).is_none());
+            let absent = journey.audiences().into_iter().filter(|name| saved.get(name).is_none());
             response.missing_audiences = absent.map(str::to_owned).collect();
         }
         Ok(response)
@@ -165,8 +164,9 @@ async fn compile_offline(text: String) -> Result<Option<Box<Compiled>>, Status> 
         let checked = Journey::compile_published(&text).ok()?;
         Some(Box::new(checked.compiled))
     };
-    let compiled = tokio::task::spawn_blocking(compile).await;
-    compiled.map_err(|e| with_reason(Code::Internal, "internal", e.to_string()))
+    tokio::task::spawn_blocking(compile)
+        .await
+        .map_err(|e| with_reason(Code::Internal, "internal", e.to_string()))
 }
 
 /// The fixed names that the journey's actions use and that do not exist.
@@ -175,8 +175,7 @@ fn missing(
     name_of: fn(&Action) -> Option<&str>,
     existing: Option<BTreeSet<String>>,
 ) -> Vec<String> {
-    let names = journey.actions().filter_map(name_of);
-    let used: BTreeSet<String> = names.map(str::to_owned).collect();
+    let used: BTreeSet<String> = journey.actions().filter_map(name_of).map(str::to_owned).collect();
     let existing = existing.unwrap_or_default();
     used.difference(&existing).cloned().collect()
 }

@@ -72,8 +72,10 @@ pub(super) async fn copy(
             }
             Ok(save.change())
         };
-        let changed = api.catalog.change_texts(TextKind::Template, by, call.left(), save);
-        changed.await.map_err(errors::not_changed)?;
+        api.catalog
+            .change_texts(TextKind::Template, by, call.left(), save)
+            .await
+            .map_err(errors::not_changed)?;
     }
     copied.sort();
     kept.sort();
@@ -111,8 +113,10 @@ async fn copy_pictures(
             pictures::saving(all, &put, space)
                 .map_err(|why| format!("the draft was saved, but {why}"))
         };
-        let changed = api.catalog.change_texts(TextKind::Picture, by, call.left(), save);
-        changed.await.map_err(errors::not_changed)?;
+        api.catalog
+            .change_texts(TextKind::Picture, by, call.left(), save)
+            .await
+            .map_err(errors::not_changed)?;
     }
     Ok(kept)
 }
@@ -125,8 +129,11 @@ fn is_same(one: &CatalogDraft, other: &CatalogDraft) -> bool {
 fn needed<'a>(journey: &Compiled, source: &'a Library) -> Vec<&'a CatalogDraft> {
     let with_variants = |names: Vec<&str>| -> Vec<&'a CatalogDraft> {
         let defaults: BTreeSet<&str> = names.into_iter().map(|name| split_name(name).0).collect();
-        let all = source.all().map(|saved| &**saved);
-        all.filter(|saved| defaults.contains(split_name(&saved.journey).0)).collect()
+        source
+            .all()
+            .map(|saved| &**saved)
+            .filter(|saved| defaults.contains(split_name(&saved.journey).0))
+            .collect()
     };
     let used = templates::used_by(journey, source);
     let mut texts = with_variants(used.iter().map(String::as_str).collect());

@@ -21,8 +21,8 @@ pub(super) fn add(api: &ApiContext, space: &str, text: &str, checked: &mut Check
     let examples = Vec::from_iter(types.iter().map(|seen| (&seen.r#type, example(seen))));
     for (index, rule) in compiled.entry.iter().enumerate() {
         let Some(date) = &rule.date else { continue };
-        let mut all = examples.iter();
-        let Some((kind, _)) = all.find(|(_, one)| date.problem(&compiled.base, one).is_some())
+        let Some((kind, _)) =
+            examples.iter().find(|(_, one)| date.problem(&compiled.base, one).is_some())
         else {
             continue;
         };

@@ -138,8 +138,8 @@ fn finish(all: &mut GetDailyCountsResponse) {
 
 /// The response with its periods and no counts.
 fn empty(request: &GetDailyCountsRequest) -> Result<GetDailyCountsResponse, Status> {
-    let zone = sojourn_journey::reading::zone(&request.time_zone);
-    let zone = zone.map_err(|why| errors::invalid_field("time_zone", why))?;
+    let zone = sojourn_journey::reading::zone(&request.time_zone)
+        .map_err(|why| errors::invalid_field("time_zone", why))?;
     let days = match request.days {
         0 => DEFAULT_DAYS,
         days if days <= limits::DAYS => days,
@@ -148,8 +148,8 @@ fn empty(request: &GetDailyCountsRequest) -> Result<GetDailyCountsResponse, Stat
             return Err(errors::invalid_field("days", why));
         }
     };
-    let laid_out = lay_out(request.at(), &zone, days.into());
-    let mut all = laid_out.map_err(|_| errors::invalid_field("at", "the time is out of range"))?;
+    let mut all = lay_out(request.at(), &zone, days.into())
+        .map_err(|_| errors::invalid_field("at", "the time is out of range"))?;
     all.time_zone.clone_from(&request.time_zone);
     Ok(all)
 }

@@ -35,8 +35,10 @@ impl Reservations {
                 return Ok(granted);
             }
             let outcome = if api.membership.owns_catalog() {
-                let granted = api.catalog.reserve_entry(wanted.clone(), until).await;
-                granted.map_err(|error| error.to_string())
+                api.catalog
+                    .reserve_entry(wanted.clone(), until)
+                    .await
+                    .map_err(|error| error.to_string())
             } else {
                 let serve = |backlog| forward(api.clone(), backlog);
                 let forwarded = self.0.submit(wanted.clone(), until, serve).await;
@@ -109,9 +111,13 @@ async fn ask_owner(
         reservation: waiter.request.encode_to_vec().into(),
         within_ms: waiter.until.saturating_duration_since(now).as_millis() as u32,
     }));
-    let response = peer.reserve_entries(ReserveEntriesRequest { wanted }).await;
-    let results = response.map_err(message)?.into_inner().results.into_iter();
-    let outcomes = results
+    let outcomes = peer
+        .reserve_entries(ReserveEntriesRequest { wanted })
+        .await
+        .map_err(message)?
+        .into_inner()
+        .results
+        .into_iter()
         .map(|result| if result.error.is_empty() { Ok(result.granted) } else { Err(result.error) });
     Ok(outcomes.collect())
 }

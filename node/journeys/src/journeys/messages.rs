@@ -61,9 +61,12 @@ fn compiled(journey: &JourneyView, version: u32) -> Option<&Compiled> {
 }
 
 fn messages(journey: &JourneyView, version: u32) -> Vec<Message> {
-    let actions = compiled(journey, version).into_iter().flat_map(Compiled::actions);
-    let actions = actions.filter(|action| action.kind.can_be_message());
-    actions.map(Message::of).collect()
+    compiled(journey, version)
+        .into_iter()
+        .flat_map(Compiled::actions)
+        .filter(|action| action.kind.can_be_message())
+        .map(Message::of)
+        .collect()
 }
 
 /// The stage and label of the message at a place of one version, as its counts have them.
@@ -124,8 +127,7 @@ pub(super) fn entry_caps(
     caps: &EntryCaps,
     version: u32,
 ) -> Vec<v1::EntryCapReport> {
-    let rules = compiled(journey, version).into_iter().flat_map(|c| &c.entry);
-    let capped = rules.filter_map(|rule| {
+    let capped = compiled(journey, version).into_iter().flat_map(|c| &c.entry).filter_map(|rule| {
         let cap = rule.cap.as_ref()?;
         let taken = caps.taken(workspace, &journey.name, &cap.counter);
         Some(v1::EntryCapReport {

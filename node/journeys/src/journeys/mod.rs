@@ -62,14 +62,15 @@ impl JourneysService {
         let view = self.api.catalog.newest();
         let endpoints = view.workspace(space).map(|w| w.endpoints.keys().cloned().collect());
         let templates = self.api.catalog.texts(TextKind::Template);
-        let templates = templates.of(space).filter(|saved| !is_layout(saved));
-        let templates = templates.map(|template| template.journey.clone());
+        let templates = templates
+            .of(space)
+            .filter(|saved| !is_layout(saved))
+            .map(|template| template.journey.clone());
         let relay = self.api.actions.relay_for(space);
         let contact = self.api.actions.contacts.policy(&self.api.actions, space);
         let state = self.api.catalog.state();
         let record = state.workspaces.get(space);
-        let audiences = view.workspace(space).into_iter();
-        let audiences = audiences.flat_map(|w| w.audiences.all());
+        let audiences = view.workspace(space).into_iter().flat_map(|w| w.audiences.all());
         Known {
             time_zone: record.map(|w| w.time_zone.clone()).unwrap_or_default(),
             locale: record.map(|w| w.locale.clone()).unwrap_or_default(),
@@ -89,8 +90,12 @@ impl JourneysService {
     /// A file keeps the syntax of its newest published version, so that publishing it again does not change its meaning.
     fn syntax_of(&self, space: &str, text: &str) -> Syntax {
         let view = self.api.catalog.newest();
-        let journeys = view.workspace(space).into_iter().flat_map(|w| w.journeys.values());
-        let same = journeys.flat_map(|j| j.versions.values()).filter(|v| v.text == text);
+        let same = view
+            .workspace(space)
+            .into_iter()
+            .flat_map(|w| w.journeys.values())
+            .flat_map(|j| j.versions.values())
+            .filter(|v| v.text == text);
         match same.max_by_key(|v| v.version) {
             Some(version) if !version.liquid => Syntax::Placeholders,
             _ => Syntax::Liquid,
@@ -126,8 +131,10 @@ impl JourneysService {
         let api = self.api.clone();
         let space = space.to_owned();
         let compile = move || -> Result<Checked, Vec<Problem>> {
-            let named = templates.all().filter(|t| text.contains(&t.journey));
-            let lacking = named.filter(|t| templates.lacks_unsubscribe_link(&t.journey));
+            let lacking = templates
+                .all()
+                .filter(|t| text.contains(&t.journey))
+                .filter(|t| templates.lacks_unsubscribe_link(&t.journey));
             known.without_unsubscribe = lacking.map(|t| t.journey.clone()).collect();
             let mut checked = Journey::compile(&text, &known)?;
             date_warnings::add(&api, &space, &text, &mut checked);
@@ -230,8 +237,7 @@ impl JourneysService {
 /// There is none of this name.
 pub fn published(api: &ApiContext, space: &str, name: &str) -> Result<Arc<JourneyView>, Status> {
     let view = api.catalog.newest();
-    let found = view.workspace(space).and_then(|w| w.journeys.get(name));
-    found.cloned().ok_or_else(|| {
+    view.workspace(space).and_then(|w| w.journeys.get(name)).cloned().ok_or_else(|| {
         let text = format!("no journey {name} was published in workspace {space}");
         with_reason(Code::NotFound, "not_found", text)
     })
@@ -311,9 +317,11 @@ impl JourneysService {
         let view = self.api.catalog.newest();
         let counters = figures::loose(&self.api, &call, space, "").await;
         let journeys = view.workspace(space).map(|w| {
-            let journeys = w.journeys.values().filter(|j| !j.deleted);
-            let shown = journeys.map(|j| info(space, j, &counters));
-            shown.collect::<Vec<_>>()
+            w.journeys
+                .values()
+                .filter(|j| !j.deleted)
+                .map(|j| info(space, j, &counters))
+                .collect::<Vec<_>>()
         });
         Ok(v1::ListJourneysResponse { journeys: journeys.unwrap_or_default() })
     }
@@ -386,8 +394,10 @@ impl JourneysService {
         let space = workspace(&request.workspace)?;
         let mut states = endpoints::states(&self.api, &call, &request, space).await;
         let view = self.api.catalog.newest();
-        let endpoints = view.workspace(space).map(|w| w.endpoints.values().cloned().collect());
-        let mut endpoints: Vec<v1::Endpoint> = endpoints.unwrap_or_default();
+        let mut endpoints: Vec<v1::Endpoint> = view
+            .workspace(space)
+            .map(|w| w.endpoints.values().cloned().collect())
+            .unwrap_or_default();
         if !call.caller.may_see_quotes(&self.api.catalog.access(), space) {
             let errors = states.iter_mut().map(|state| &mut state.error);
             let disabled = endpoints.iter_mut().filter_map(|one| one.disabled.as_mut());
@@ -408,8 +418,7 @@ impl JourneysService {
     ) -> Result<v1::TryResponse, Status> {
         let space = workspace(&request.workspace)?.to_owned();
         let known = Known { syntax: self.syntax_of(&space, &request.text), ..self.known(&space) };
-        let tried = trial::try_out_text(&self.api, &call, &space, known, request);
-        tried.await
+        trial::try_out_text(&self.api, &call, &space, known, request).await
     }
 
     /// Runs on the catalog's owner, because another node may not know yet which version is live.
@@ -449,8 +458,7 @@ impl JourneysService {
             "" => published(&self.api, space, &compiled.compiled.name)?,
             name => published(&self.api, space, name)?,
         };
-        let replayed = replay::replay(&self.api, &call, &request, &journey, compiled);
-        replayed.await
+        replay::replay(&self.api, &call, &request, &journey, compiled).await
     }
 
     pub(crate) async fn get_draft(

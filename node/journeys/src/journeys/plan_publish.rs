@@ -59,8 +59,10 @@ pub(crate) async fn plan(
     let journey = view.workspace(space).and_then(|w| w.journeys.get(name));
     let live = journey.map_or(0, |j| j.live);
     let sha = sha2::Sha256::digest(text.as_bytes());
-    let versions = journey.into_iter().flat_map(|j| j.versions.values());
-    let versions = versions.map(|v| (v.version, v.sha256.as_slice()));
+    let versions = journey
+        .into_iter()
+        .flat_map(|j| j.versions.values())
+        .map(|v| (v.version, v.sha256.as_slice()));
     let number = numbered(versions, live, &sha);
     let (inside, missing) = match journey {
         None => (Inside::default(), Vec::new()),
@@ -69,8 +71,7 @@ pub(crate) async fn plan(
             (Inside::of(space, journey, &counters), missing)
         }
     };
-    let before = journey.and_then(|j| j.live());
-    let compiled = before.and_then(|v| v.compiled.as_ref().ok());
+    let compiled = journey.and_then(|j| j.live()).and_then(|v| v.compiled.as_ref().ok());
     let changes = changes(compiled.map(Arc::as_ref), &checked.compiled);
     let rollout = journey.filter(|j| !j.deleted).and_then(|j| j.rollout);
     let mut summary = inside.summary(&number);
@@ -117,10 +118,12 @@ impl Inside {
             }
             for (stage, counted) in &of_version.stages {
                 // The stage counters include executions that ended there.
-                let outcomes = of_version.outcomes.iter();
-                let ended =
-                    outcomes.filter(|((s, _, at), _)| *s == Status::Completed && at == stage);
-                let ended: u64 = ended.map(|(_, count)| count).sum();
+                let ended: u64 = of_version
+                    .outcomes
+                    .iter()
+                    .filter(|((s, _, at), _)| *s == Status::Completed && at == stage)
+                    .map(|(_, count)| count)
+                    .sum();
                 let here = counted.here.saturating_sub(ended);
                 if here > 0 {
                     let stage = inside.stages.entry(stage.clone()).or_default();
@@ -144,8 +147,8 @@ impl Inside {
             1 => ("1 customer is".to_owned(), "stays"),
             all => (format!("{all} customers are"), "stay"),
         };
-        let by = self.versions.iter().rev();
-        let by: Vec<String> = by.map(|(v, n)| format!("{n} on version {v}")).collect();
+        let by: Vec<String> =
+            self.versions.iter().rev().map(|(v, n)| format!("{n} on version {v}")).collect();
         let where_ = match self.versions.keys().next() {
             Some(only) if self.versions.len() == 1 => format!("on version {only}"),
             _ => format!("where they are, {}", by.join(", ")),
@@ -193,8 +196,9 @@ impl Inside {
 }
 
 fn versions_to(versions: &BTreeMap<u32, u64>) -> Vec<v1::VersionInside> {
-    let newest = versions.iter().rev();
-    newest
+    versions
+        .iter()
+        .rev()
         .map(|(version, inside)| v1::VersionInside { version: *version, inside: *inside })
         .collect()
 }

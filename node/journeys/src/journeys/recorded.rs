@@ -99,9 +99,11 @@ pub(crate) fn of_timeline(
         let occurred = Time(entry.occurred);
         entry.parts.retain(|part| part.journey == journey);
         for part in &entry.parts {
-            let events = part.events.iter();
-            let events = events.map(|e| event_from_stored(e.clone(), e.number, at, occurred));
-            let events = events.collect::<Result<Vec<Event>, _>>()?;
+            let events = part
+                .events
+                .iter()
+                .map(|e| event_from_stored(e.clone(), e.number, at, occurred))
+                .collect::<Result<Vec<Event>, _>>()?;
             found.results(&part.execution, &events, at, occurred);
         }
         match entry.cause.and_then(|cause| cause.cause) {

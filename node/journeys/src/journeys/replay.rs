@@ -225,8 +225,11 @@ fn latest_started(entries: &[v1::TimelineEntry], asked: &Asked) -> Option<Execut
             && from.is_none_or(|from| event.occurred >= from)
             && to.is_none_or(|to| event.occurred < to)
     };
-    let mut parts = entries.iter().rev().flat_map(|entry| &entry.parts);
-    let part = parts.find(|p| p.journey == asked.live.name && p.events.iter().any(is_selected))?;
+    let part = entries
+        .iter()
+        .rev()
+        .flat_map(|entry| &entry.parts)
+        .find(|p| p.journey == asked.live.name && p.events.iter().any(is_selected))?;
     part.execution.parse().ok()
 }
 
@@ -299,8 +302,10 @@ impl LeftOut {
     }
 
     fn into_list(self) -> Vec<v1::ReplayLeftOut> {
-        let reasons = self.0.into_iter();
-        reasons.map(|(why, (count, example))| v1::ReplayLeftOut { why, count, example }).collect()
+        self.0
+            .into_iter()
+            .map(|(why, (count, example))| v1::ReplayLeftOut { why, count, example })
+            .collect()
     }
 }
 
@@ -321,9 +326,12 @@ fn report(replay: &Replay) -> v1::ReplayReport {
     let figures = replay.figures();
     let stages = replay.compiled().stages.iter().map(|stage| {
         let counted = figures.stages.get(&stage.name);
-        let outcomes = figures.outcomes.iter();
-        let ended = outcomes.filter(|((s, _, at), _)| *s == Stands::Completed && *at == stage.name);
-        let ended: u64 = ended.map(|(_, count)| count).sum();
+        let ended: u64 = figures
+            .outcomes
+            .iter()
+            .filter(|((s, _, at), _)| *s == Stands::Completed && *at == stage.name)
+            .map(|(_, count)| count)
+            .sum();
         v1::ReplayStage {
             stage: stage.name.clone(),
             title: stage.title.clone(),

@@ -57,11 +57,10 @@ pub(crate) fn report(
     counters: &JourneyTally,
     positions: Vec<v1::Position>,
 ) -> v1::ReportResponse {
-    let shown = journey
+    let mut names: Vec<(String, String, bool)> = journey
         .versions
         .get(&if version == 0 { journey.live } else { version })
-        .and_then(|v| v.compiled.as_ref().ok());
-    let mut names: Vec<(String, String, bool)> = shown
+        .and_then(|v| v.compiled.as_ref().ok())
         .map(|c| {
             c.stages.iter().map(|s| (s.name.clone(), s.title.clone(), s.end.is_some())).collect()
         })

@@ -20,9 +20,7 @@ pub(super) fn after_publishing(
                 .to_owned(),
         );
     };
-    let stable = journey.rollout.map(|rollout| rollout.previous_version);
-    let mut candidates = stable.into_iter().chain([journey.live]);
-    let previous_version = candidates.find(|other| *other != version).ok_or_else(|| {
+    let previous_version = journey.rollout.map(|rollout| rollout.previous_version).into_iter().chain([journey.live]).find(|other| *other != version).ok_or_else(|| {
         format!(
             "version {version} is already live for everyone: to go back to a share, publish the earlier version, then \
              this one with the share"

@@ -24,8 +24,9 @@ pub(super) fn add(
     }
     let Checked { compiled, warnings } = checked;
     let mut warn = |near: &str, what: String, why: String| {
-        let mut lines = (1..).zip(text.lines());
-        let line = lines.find(|(_, line)| line.contains(near) && !line.starts_with("journey:"));
+        let line = (1..)
+            .zip(text.lines())
+            .find(|(_, line)| line.contains(near) && !line.starts_with("journey:"));
         warnings.push(Problem {
             path: String::new(),
             line: line.map_or(1, |(number, _)| number),

@@ -150,8 +150,7 @@ impl JourneysService {
                 }
                 _ => Ok(None),
             };
-            let changed = self.api.catalog.change(by, call.left(), prepare).await;
-            changed.map_err(errors::not_changed)?;
+            self.api.catalog.change(by, call.left(), prepare).await.map_err(errors::not_changed)?;
         }
         Ok(())
     }
@@ -163,9 +162,10 @@ impl JourneysService {
         key: &(String, String),
     ) -> Result<(), String> {
         let stored = state.journeys.get(key).map(|j| (j.live, j.rollout));
-        let viewed = published(&self.api, &key.0, &key.1).ok();
-        let viewed = viewed.filter(|j| Some((j.live, j.rollout)) == stored);
-        let viewed = viewed.ok_or("the journey has just been published; try again")?;
+        let viewed = published(&self.api, &key.0, &key.1)
+            .ok()
+            .filter(|j| Some((j.live, j.rollout)) == stored)
+            .ok_or("the journey has just been published; try again")?;
         usage::require_for_entry(state, &key.0, &viewed)
     }
 }

@@ -146,8 +146,8 @@ pub(super) async fn add(api: &ApiContext, space: &str, text: &str, checked: &mut
     }
     let root = (!found.is_empty()).then(|| document::read(text).ok()).flatten();
     for (message, (gap, help)) in found {
-        let place = root.as_ref().and_then(|root| find(root, &gap));
-        let (path, line, column) = place.unwrap_or((String::new(), 1, 1));
+        let (path, line, column) =
+            root.as_ref().and_then(|root| find(root, &gap)).unwrap_or((String::new(), 1, 1));
         let path = path.trim_start_matches('.').to_owned();
         checked.warnings.push(Problem {
             path,

@@ -31,11 +31,11 @@ pub(super) fn emails(journey: &Compiled) -> impl Iterator<Item = &BTreeMap<Strin
 pub(super) fn sent_by(email: &BTreeMap<String, Body>, saved: &Library) -> Vec<String> {
     match email.get("template") {
         Some(Body::Plain(name)) => vec![stored_name(&name.to_text())],
-        Some(Body::Text(computed)) => {
-            let matching =
-                saved.all().filter(|t| !is_layout(t) && can_produce(computed, &t.journey));
-            matching.map(|t| t.journey.clone()).collect()
-        }
+        Some(Body::Text(computed)) => saved
+            .all()
+            .filter(|t| !is_layout(t) && can_produce(computed, &t.journey))
+            .map(|t| t.journey.clone())
+            .collect(),
         _ => Vec::new(),
     }
 }
@@ -50,9 +50,10 @@ pub fn versions_in_use<'a>(
         accepts_entries(journey, number)
             || counters.total(workspace, &journey.name, number).active() > 0
     };
-    let versions =
-        journey.versions.iter().filter(|(number, _)| !journey.deleted && is_in_use(**number));
-    versions
+    journey
+        .versions
+        .iter()
+        .filter(|(number, _)| !journey.deleted && is_in_use(**number))
         .filter_map(|(number, version)| Some((*number, version.compiled.as_deref().ok()?)))
         .collect()
 }

@@ -49,8 +49,8 @@ pub async fn room<'a>(
 /// The newest definitions of a workspace's audiences.
 pub(super) fn audiences(api: &ApiContext, workspace: &str) -> Vec<Arc<Audience>> {
     let view = api.catalog.newest();
-    let saved = view.workspace(workspace).map(|space| space.audiences.all());
-    let saved = saved.unwrap_or_default().iter();
+    let saved =
+        view.workspace(workspace).map(|space| space.audiences.all()).unwrap_or_default().iter();
     saved.map(|saved| saved.audience.clone()).collect()
 }
 
@@ -72,9 +72,10 @@ pub(crate) async fn try_out_text(
     let audiences = audiences(api, &workspace);
     let run = move || run(&workspace, &known, templates, &audiences, &request, until);
     // A test file can define any number of audiences and versions.
-    let done = tokio::task::spawn_blocking(|| allowance::limited(run)).await;
-    let done = done.map_err(|e| with_reason(Code::Internal, "internal", e.to_string()))?;
-    done.map_err(|why| errors::invalid_field("text", why))
+    tokio::task::spawn_blocking(|| allowance::limited(run))
+        .await
+        .map_err(|e| with_reason(Code::Internal, "internal", e.to_string()))?
+        .map_err(|why| errors::invalid_field("text", why))
 }
 
 /// An email's subject and warnings, or the error with which it fails.

@@ -43,8 +43,7 @@ pub(crate) fn add_ways(
     for flow in &mut report.flows {
         let between = (flow.from.as_str(), flow.to.as_str());
         let from = (between.0, between.1, false, String::new());
-        let own = ways.range(from..);
-        let own = own.take_while(|((from, to, ..), _)| (*from, *to) == between);
+        let own = ways.range(from..).take_while(|((from, to, ..), _)| (*from, *to) == between);
         flow.ways = own
             .map(|((_, _, by_hand, place), count)| v1::WayReport {
                 place: place.clone(),

@@ -52,11 +52,13 @@ pub async fn link(
     cause: LinkCause,
 ) -> Result<Linked, Status> {
     let settings = settings(api, workspace, identifiers)?;
-    let route = settings.route(identifiers).map_err(refused)?;
-    let route = route.ok_or_else(|| refused("there is no identifier to link".into()))?;
+    let route = settings
+        .route(identifiers)
+        .map_err(refused)?
+        .ok_or_else(|| refused("there is no identifier to link".into()))?;
     let mut router = Router::new(&*api.router, workspace, call.until);
-    let linked = router.link(&settings, &route.identifiers, &cause).await;
-    let (key, conflicts) = linked.map_err(failed)?;
+    let (key, conflicts) =
+        router.link(&settings, &route.identifiers, &cause).await.map_err(failed)?;
     let mut notes = route.notes;
     notes.extend(conflicts.iter().map(Conflict::note));
     Ok(Linked { key, notes, conflicts })
@@ -77,8 +79,7 @@ pub async fn merge(
 ) -> Result<Identifier, Status> {
     let settings = settings(api, workspace, &[from.clone(), into.clone()])?;
     let mut router = Router::new(&*api.router, workspace, call.until);
-    let merged = router.merge(&settings, (from, into), by, command_id).await;
-    merged.map_err(failed)
+    router.merge(&settings, (from, into), by, command_id).await.map_err(failed)
 }
 
 /// Makes a linked identifier a customer again. Returns the key of the customer that it left, or the identifier itself if
@@ -99,8 +100,7 @@ pub async fn unlink(
     }
     settings(api, workspace, std::slice::from_ref(identifier))?;
     let mut router = Router::new(&*api.router, workspace, call.until);
-    let unlinked = router.unlink(identifier, &by, command_id).await;
-    unlinked.map_err(failed)
+    router.unlink(identifier, &by, command_id).await.map_err(failed)
 }
 
 /// The workspace's settings, if this node may change the links of these identifiers now.

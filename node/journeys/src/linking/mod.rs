@@ -53,8 +53,7 @@ pub async fn customer_or_empty(
 }
 
 fn settings(api: &ApiContext, workspace: &str) -> Result<Settings, Status> {
-    let found = api.catalog.newest().identity(workspace).cloned();
-    found.ok_or_else(|| {
+    api.catalog.newest().identity(workspace).cloned().ok_or_else(|| {
         let text = format!(
             "workspace {workspace} does not link identifiers; list them first with `sojourn identity put`"
         );
@@ -63,8 +62,10 @@ fn settings(api: &ApiContext, workspace: &str) -> Result<Settings, Status> {
 }
 
 pub(crate) fn identifiers(field: &str, sent: &[v1::Identifier]) -> Result<Vec<Identifier>, Status> {
-    let each = sent.iter().enumerate();
-    each.map(|(index, sent)| identifier(&format!("{field}[{index}]"), Some(sent.clone()))).collect()
+    sent.iter()
+        .enumerate()
+        .map(|(index, sent)| identifier(&format!("{field}[{index}]"), Some(sent.clone())))
+        .collect()
 }
 
 fn require_linkable(settings: &Settings, field: &str, sent: &Identifier) -> Result<(), Status> {
@@ -135,12 +136,12 @@ impl LinkingService {
         let Some(space) = view.workspace(workspace) else {
             return Vec::new();
         };
-        let listed = space.journeys.values().filter(|journey| !journey.deleted);
-        let warnings = listed.filter_map(|journey| {
-            let (_, live) = space.live(&journey.name)?;
-            let warning = settings.differs_from(&live.identify_by)?;
-            Some(format!("journey {}: {warning}", journey.name))
-        });
+        let warnings =
+            space.journeys.values().filter(|journey| !journey.deleted).filter_map(|journey| {
+                let (_, live) = space.live(&journey.name)?;
+                let warning = settings.differs_from(&live.identify_by)?;
+                Some(format!("journey {}: {warning}", journey.name))
+            });
         warnings.collect()
     }
 
@@ -154,8 +155,7 @@ impl LinkingService {
         if call.caller.permissions(&state.access, space).is_empty() {
             return Err(sojourn_node_runtime::access::no_workspace(space));
         }
-        let saved = state.identities.get(space);
-        let saved = saved.cloned().unwrap_or_default();
+        let saved = state.identities.get(space).cloned().unwrap_or_default();
         Ok(v1::GetIdentitySettingsResponse {
             settings: saved.settings,
             actor: saved.actor,
@@ -185,9 +185,12 @@ impl LinkingService {
         let linked = commands::link(&self.api, &call, space, &sent, cause).await?;
         let customer = customer_or_empty(&self.api, &call, space, &linked.key).await?;
         // The recorded conflicts have the time at which each first occurred.
-        let recorded = customer.links.conflicts.iter();
-        let conflicts = recorded.filter(|conflict| sent.contains(&conflict.identifier));
-        let conflicts = conflicts.map(|conflict| convert::conflict_to(&customer, conflict));
+        let conflicts = customer
+            .links
+            .conflicts
+            .iter()
+            .filter(|conflict| sent.contains(&conflict.identifier))
+            .map(|conflict| convert::conflict_to(&customer, conflict));
         Ok(v1::LinkResponse {
             conflicts: conflicts.collect(),
             customer: Some(customer_to(&self.api, space, &customer)),
@@ -209,8 +212,9 @@ impl LinkingService {
                 require_linkable(&settings, field, one)?;
             }
         }
-        let by = (!request.preview).then(|| author(&request.id, request.actor, request.reason));
-        let by = by.transpose()?;
+        let by = (!request.preview)
+            .then(|| author(&request.id, request.actor, request.reason))
+            .transpose()?;
         let ours = self.existing(&call, space, &into).await?;
         let theirs = self.existing(&call, space, &from).await?;
         let mut response =

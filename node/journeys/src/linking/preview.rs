@@ -86,8 +86,11 @@ async fn positions(
         let competes = |run: &Run, rival: &Run| {
             rival.is_active() && (&rival.journey, &rival.instance) == (&run.journey, &run.instance)
         };
-        let runs = side.runs.iter().filter(|run| run.is_active());
-        let runs = runs.filter(|run| other.runs.iter().any(|rival| competes(run, rival)));
+        let runs = side
+            .runs
+            .iter()
+            .filter(|run| run.is_active())
+            .filter(|run| other.runs.iter().any(|rival| competes(run, rival)));
         contested.extend(runs.map(|run| run.id(workspace, &side.key)));
     }
     let executions = ExecutionsService::from(api.clone());
@@ -121,12 +124,14 @@ fn attribute_choices(sides: [&Customer; 2], merged: &Customer) -> Vec<v1::Attrib
             customer.attributes.get(name).map(|a| a.value.clone())
         }
     };
-    let names = merged.attributes.keys().map(String::as_str);
-    let names: BTreeSet<&str> = names.chain(ADDRESSES).collect();
+    let names: BTreeSet<&str> =
+        merged.attributes.keys().map(String::as_str).chain(ADDRESSES).collect();
     let choices = names.into_iter().filter_map(|name| {
         let kept = value(merged, name)?;
-        let mut before = sides.into_iter().filter_map(|side| value(side, name));
-        let discarded = before.find(|value| !value.same(&kept))?;
+        let discarded = sides
+            .into_iter()
+            .filter_map(|side| value(side, name))
+            .find(|value| !value.same(&kept))?;
         Some(v1::AttributeChoice {
             name: name.to_owned(),
             kept: Some(value_to(&kept)),
@@ -147,8 +152,7 @@ fn superseded(run: Superseded) -> v1::SupersededRun {
 
 /// Names the strongest identifier that both customers have, with different values.
 fn warnings(settings: &Settings, sides: [&Customer; 2]) -> Vec<String> {
-    let personal = settings.names.iter().filter(|n| !settings.shared.contains(*n));
-    let mut differing = personal.filter_map(|name| {
+    let mut differing = settings.names.iter().filter(|n| !settings.shared.contains(*n)).filter_map(|name| {
         let [ours, theirs] = sides.map(|side| side.owned().find(|i| i.name == *name));
         let ours = &ours?.value;
         let theirs = &theirs?.value;

@@ -41,8 +41,10 @@ impl CheckedMigration {
             old: version(journey, migration.from_version)?,
             new,
         };
-        let valid = checked.versions().check();
-        valid.map_err(|refusal| errors::invalid_field("migration", refusal.text))?;
+        checked
+            .versions()
+            .check()
+            .map_err(|refusal| errors::invalid_field("migration", refusal.text))?;
         Ok(checked)
     }
 

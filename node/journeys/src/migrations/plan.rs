@@ -52,8 +52,8 @@ impl JourneysService {
             let checked = checked.clone();
             let filter = filter.clone();
             reading(move || {
-                let summary = of_shard(&shard, &checked, &filter, Instant::now() + slice, until);
-                summary.map_err(|e| unreadable(&e))
+                of_shard(&shard, &checked, &filter, Instant::now() + slice, until)
+                    .map_err(|e| unreadable(&e))
             })
         };
         let method = rpc::journeys::PlanMigration;

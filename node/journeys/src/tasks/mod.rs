@@ -50,8 +50,7 @@ fn open(shard: &Shard, item: &WorkItem) -> Option<(Owed, Arc<Execution>)> {
 
 fn to_proto(item: &WorkItem, (owed, state): (Owed, Arc<Execution>)) -> v1::Task {
     let task = Task::of(&owed.action);
-    let outcomes = task.iter().flat_map(Task::outcomes);
-    let outcomes = outcomes.map(Value::to_text).collect();
+    let outcomes = task.iter().flat_map(Task::outcomes).map(Value::to_text).collect();
     let stale_reason = task.and_then(|task| task.stale(&state)).unwrap_or_default();
     let body = match Value::from_json(&owed.action.body) {
         Ok(Value::Map(body)) => body,

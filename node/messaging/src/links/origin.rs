@@ -72,11 +72,15 @@ pub(super) async fn recorded_address(api: &Arc<ApiContext>, link: &MailLink) -> 
         v1::TimelineRequest { execution: Some(execution_of(link)), ..Default::default() };
     loop {
         let page = service.timeline(CallContext::internal(), request.clone()).await.ok()?;
-        let parts = page.entries.into_iter().flat_map(|entry| entry.parts);
-        let found = parts.flat_map(|part| part.events).find_map(|event| match event.what {
-            Some(v1::event::What::Action(action)) if event.number == number => Some(action.to),
-            _ => None,
-        });
+        let found = page
+            .entries
+            .into_iter()
+            .flat_map(|entry| entry.parts)
+            .flat_map(|part| part.events)
+            .find_map(|event| match event.what {
+                Some(v1::event::What::Action(action)) if event.number == number => Some(action.to),
+                _ => None,
+            });
         if found.is_some() || page.next_page_token.is_empty() {
             return found;
         }

@@ -48,8 +48,11 @@ impl Form {
 
 /// The names of the topics that pass a test of their name and of whether the reader gets them.
 fn select(topics: &[(&Topic, bool)], test: impl Fn(&str, bool) -> bool) -> Vec<String> {
-    let chosen = topics.iter().filter(|(topic, gets)| test(&topic.topic, *gets));
-    chosen.map(|(topic, _)| topic.topic.clone()).collect()
+    topics
+        .iter()
+        .filter(|(topic, gets)| test(&topic.topic, *gets))
+        .map(|(topic, _)| topic.topic.clone())
+        .collect()
 }
 
 /// Shows the page. This changes nothing, because link scanners also send GET requests.

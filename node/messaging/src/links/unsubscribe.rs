@@ -180,9 +180,12 @@ fn covered_addresses(customer: &Customer) -> BTreeSet<String> {
     if addresses.is_empty() {
         addresses = addresses_of(customer, "phone");
     }
-    let attributes = customer.attributes.values().map(|a| a.value.to_text());
-    let texts = attributes.chain(customer.identifiers.iter().map(|i| i.value.clone()));
-    let own = texts.filter(|text| text.contains('@') && is_own_address(text, customer));
+    let own = customer
+        .attributes
+        .values()
+        .map(|a| a.value.to_text())
+        .chain(customer.identifiers.iter().map(|i| i.value.clone()))
+        .filter(|text| text.contains('@') && is_own_address(text, customer));
     addresses.extend(own.filter_map(|text| normalize(&text).ok()));
     addresses
 }

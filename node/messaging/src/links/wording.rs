@@ -41,13 +41,16 @@ const ACCEPTED_LANGUAGES: usize = 16;
 
 /// The tags of an `Accept-Language` header, best first.
 pub(super) fn accepted(header: &str) -> Vec<String> {
-    let ranges = header.split(',').take(ACCEPTED_LANGUAGES).filter_map(|range| {
-        let (tag, weight) = range.split_once(';').unwrap_or((range, "q=1"));
-        let weight: f32 = weight.trim().strip_prefix("q=")?.parse().ok()?;
-        let tag = tag.trim();
-        (weight > 0.0 && !["", "*"].contains(&tag)).then(|| (weight, tag.to_owned()))
-    });
-    let mut ranges: Vec<(f32, String)> = ranges.collect();
+    let mut ranges: Vec<(f32, String)> = header
+        .split(',')
+        .take(ACCEPTED_LANGUAGES)
+        .filter_map(|range| {
+            let (tag, weight) = range.split_once(';').unwrap_or((range, "q=1"));
+            let weight: f32 = weight.trim().strip_prefix("q=")?.parse().ok()?;
+            let tag = tag.trim();
+            (weight > 0.0 && !["", "*"].contains(&tag)).then(|| (weight, tag.to_owned()))
+        })
+        .collect();
     ranges.sort_by(|a, b| b.0.total_cmp(&a.0));
     ranges.into_iter().map(|(_, tag)| tag).collect()
 }

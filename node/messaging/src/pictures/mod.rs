@@ -85,8 +85,10 @@ impl PicturesService {
         validate(name, data)?;
         let save = |all: &Texts| saving(all, request, space);
         let catalog = &self.api.catalog;
-        let changed = catalog.change_texts(TextKind::Picture, by, call.left(), save);
-        let all = changed.await.map_err(errors::not_changed)?;
+        let all = catalog
+            .change_texts(TextKind::Picture, by, call.left(), save)
+            .await
+            .map_err(errors::not_changed)?;
         Ok(all.get(space, name).map(to_proto).unwrap_or_default())
     }
 
@@ -161,8 +163,10 @@ impl PicturesService {
                 save: None,
             }))
         };
-        let changed = catalog.change_texts(TextKind::Picture, by, call.left(), remove);
-        changed.await.map_err(errors::not_changed)?;
+        catalog
+            .change_texts(TextKind::Picture, by, call.left(), remove)
+            .await
+            .map_err(errors::not_changed)?;
         Ok(v1::DeletePictureResponse { deleted })
     }
 }

@@ -38,8 +38,11 @@ async fn commit(
         let step = choose(state)?;
         Ok(step.is_some().then_some(Change::Sending(SendingChange { scope, step })))
     };
-    let changed = api.catalog.change(fields::actor(actor)?, call.left(), prepare);
-    changed.await.map(drop).map_err(errors::not_changed)
+    api.catalog
+        .change(fields::actor(actor)?, call.left(), prepare)
+        .await
+        .map(drop)
+        .map_err(errors::not_changed)
 }
 
 pub(super) async fn pause(

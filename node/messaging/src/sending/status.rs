@@ -19,8 +19,11 @@ pub(super) async fn get(
     scope: &str,
     count: bool,
 ) -> Outcome {
-    let confirmed = api.catalog.group().read_index(call.until).await;
-    confirmed.map_err(|e| with_reason(Code::Unavailable, errors::NOT_OWNER, e.to_string()))?;
+    api.catalog
+        .group()
+        .read_index(call.until)
+        .await
+        .map_err(|e| with_reason(Code::Unavailable, errors::NOT_OWNER, e.to_string()))?;
     Ok(if count {
         collect(api, call, scope, true).await
     } else {

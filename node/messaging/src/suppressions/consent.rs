@@ -118,8 +118,7 @@ async fn end_inherited(api: &ApiContext, space: &str, key: &Identifier) -> Resul
     if !listing.inherited.is_empty() {
         let entries = api.catalog.state().lasting_consent(space, &customer);
         for entry in entries {
-            let kept = api.actions.authority.suppress(space, entry).await;
-            kept.map_err(Status::unavailable)?;
+            api.actions.authority.suppress(space, entry).await.map_err(Status::unavailable)?;
         }
     }
     Ok(())
@@ -141,8 +140,11 @@ async fn addresses(
             v1::value::Kind::Int64(number) => Some(number.to_string()),
             _ => None,
         });
-    let identifiers = customer.identifiers.into_iter();
-    let identifiers = identifiers.filter(|i| names.contains(&i.name.as_str()));
-    let addresses = identifiers.map(|i| i.value).chain(attributes);
+    let addresses = customer
+        .identifiers
+        .into_iter()
+        .filter(|i| names.contains(&i.name.as_str()))
+        .map(|i| i.value)
+        .chain(attributes);
     Ok(addresses.filter_map(|address| normalize(&address).ok()).collect())
 }

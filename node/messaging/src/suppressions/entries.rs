@@ -142,8 +142,7 @@ pub(crate) async fn add(
         removes: false,
         addresses: request.suppressions.len(),
     };
-    let changed = api.catalog.change_list(list, call.until, prepare).await;
-    changed.map_err(errors::not_changed)?;
+    api.catalog.change_list(list, call.until, prepare).await.map_err(errors::not_changed)?;
     Ok(response)
 }
 
@@ -170,8 +169,7 @@ pub(crate) async fn remove(
         Ok(change(space, Vec::new(), entries))
     };
     let list = ListRequest { workspace: space.to_owned(), removes: true, addresses: 1 };
-    let changed = api.catalog.change_list(list, call.until, prepare).await;
-    changed.map_err(errors::not_changed)?;
+    api.catalog.change_list(list, call.until, prepare).await.map_err(errors::not_changed)?;
     Ok(v1::RemoveSuppressionResponse { removed })
 }
 
@@ -195,8 +193,11 @@ pub(super) fn of_one_number(
         let hashed = hashed_address(space, form);
         entries.iter().any(|e| e.address == *form || e.address == hashed)
     };
-    let forms = state.matching_forms(space, address).into_iter();
-    let numbers: Vec<String> = forms.filter(|f| f.starts_with('+') && is_listed(f)).collect();
+    let numbers: Vec<String> = state
+        .matching_forms(space, address)
+        .into_iter()
+        .filter(|f| f.starts_with('+') && is_listed(f))
+        .collect();
     let same = numbers.first().map(|first| state.matching_forms(space, first));
     if address.starts_with('+') || same.is_none_or(|same| numbers.iter().all(|n| same.contains(n)))
     {
@@ -349,8 +350,11 @@ impl Token {
     }
 
     fn key(&self) -> EntryKey {
-        let split = self.address.rsplit_once('#').filter(|(_, topic)| check_name(topic).is_ok());
-        let (address, topic) = split.unwrap_or((self.address.as_str(), ""));
+        let (address, topic) = self
+            .address
+            .rsplit_once('#')
+            .filter(|(_, topic)| check_name(topic).is_ok())
+            .unwrap_or((self.address.as_str(), ""));
         (address.to_owned(), self.reason, topic.to_owned())
     }
 }

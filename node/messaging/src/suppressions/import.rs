@@ -99,8 +99,8 @@ async fn reading<T: Send + 'static>(
         let _turn = turn;
         read_until(until, read)
     })
-    .await;
-    let read = read.map_err(|error| Status::internal(error.to_string()))?;
-    let read = read.map_err(|timeout| Status::deadline_exceeded(timeout.to_string()))?;
-    read.map_err(|why| errors::invalid_field("file", why))
+    .await
+    .map_err(|error| Status::internal(error.to_string()))?;
+    read.map_err(|timeout| Status::deadline_exceeded(timeout.to_string()))?
+        .map_err(|why| errors::invalid_field("file", why))
 }

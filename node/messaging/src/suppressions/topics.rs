@@ -106,9 +106,11 @@ fn journey_using(
 ) -> Option<String> {
     let view = api.catalog.newest();
     let user = view.workspace(space)?.journeys.values().find(|journey| {
-        let versions =
-            journey.versions.values().filter_map(|version| version.compiled.as_deref().ok());
-        let mut actions = versions.flat_map(|compiled| compiled.actions());
+        let mut actions = journey
+            .versions
+            .values()
+            .filter_map(|version| version.compiled.as_deref().ok())
+            .flat_map(|compiled| compiled.actions());
         (!journey.deleted || journey.is_unfinished_broadcast())
             && actions.any(|action| policy.topic_of(&action.options) == Some(topic))
     })?;

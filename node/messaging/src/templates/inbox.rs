@@ -61,8 +61,7 @@ pub(super) async fn get(
     if let Some(message) = relay.and_then(|relay| relay.inbox()?.get(space, &request.id)) {
         return Ok(v1::GetInboxMessageResponse { message: Some(message) });
     }
-    let found = ask_others(api, call, request, rpc::templates::GetInboxMessage).await.pop();
-    found.ok_or_else(|| {
+    ask_others(api, call, request, rpc::templates::GetInboxMessage).await.pop().ok_or_else(|| {
         let why = format!("the inbox has no message {:?}", request.id);
         with_reason(Code::NotFound, "not_found", why)
     })

@@ -64,10 +64,13 @@ impl TemplatesService {
         let view = self.api.catalog.newest();
         let mut known = BTreeSet::new();
         if let Some(space) = view.workspace(space) {
-            let live = space.journeys.values().filter_map(|journey| journey.live());
-            let compiled = live.filter_map(|version| version.compiled.as_deref().ok());
-            let actions = compiled.flat_map(Compiled::actions);
-            let calls = actions.filter(|action| action.kind.goes_to(Destination::Worker));
+            let calls = space
+                .journeys
+                .values()
+                .filter_map(|journey| journey.live())
+                .filter_map(|version| version.compiled.as_deref().ok())
+                .flat_map(Compiled::actions)
+                .filter(|action| action.kind.goes_to(Destination::Worker));
             known.extend(calls.filter_map(|call| Some(call.to.as_ref()?.source.as_str())));
             known.extend(space.endpoints.keys().map(String::as_str));
         }
@@ -97,8 +100,10 @@ impl TemplatesService {
             }))
         };
         let catalog = &self.api.catalog;
-        let changed = catalog.change_texts(TextKind::ContactPolicy, by, call.left(), save);
-        let all = changed.await.map_err(errors::not_changed)?;
+        let all = catalog
+            .change_texts(TextKind::ContactPolicy, by, call.left(), save)
+            .await
+            .map_err(errors::not_changed)?;
         Ok(v1::PutContactPolicyResponse {
             policy: all.get(space, POLICY).map(|policy| policy_to(policy)),
             warnings,
@@ -134,8 +139,7 @@ impl TemplatesService {
         call: CallContext,
         request: v1::PreviewTemplateRequest,
     ) -> Result<v1::PreviewTemplateResponse, Status> {
-        let rendered = preview::render(&self.api, &call, &request);
-        rendered.await
+        preview::render(&self.api, &call, &request).await
     }
 
     pub(crate) async fn send_test(
@@ -143,8 +147,7 @@ impl TemplatesService {
         call: CallContext,
         request: v1::SendTestEmailRequest,
     ) -> Result<v1::SendTestEmailResponse, Status> {
-        let sent = preview::send_test(&self.api, &call, &request);
-        sent.await
+        preview::send_test(&self.api, &call, &request).await
     }
 
     pub(crate) async fn list_inbox(
@@ -152,8 +155,7 @@ impl TemplatesService {
         call: CallContext,
         request: v1::ListInboxRequest,
     ) -> Result<v1::ListInboxResponse, Status> {
-        let listed = inbox::list(&self.api, &call, &request);
-        listed.await
+        inbox::list(&self.api, &call, &request).await
     }
 
     pub(crate) async fn get_inbox_message(
@@ -161,7 +163,6 @@ impl TemplatesService {
         call: CallContext,
         request: v1::GetInboxMessageRequest,
     ) -> Result<v1::GetInboxMessageResponse, Status> {
-        let found = inbox::get(&self.api, &call, &request);
-        found.await
+        inbox::get(&self.api, &call, &request).await
     }
 }

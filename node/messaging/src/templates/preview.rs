@@ -141,8 +141,7 @@ pub(super) async fn send_test(
     let Some(email) = rendered.email.filter(|_| rendered.error.is_empty()) else {
         return Err(not_sent("not_rendered", &rendered.error));
     };
-    let allowed = api.actions.senders(space).check(&email.from);
-    allowed.map_err(|why| not_sent("refused", &why))?;
+    api.actions.senders(space).check(&email.from).map_err(|why| not_sent("refused", &why))?;
     api.require_sending(space, "the test email")?;
     let email = v1::Email { to, ..email };
     let sending = preview::send_test(&relay, space, email);

@@ -95,8 +95,12 @@ impl TemplatesService {
             saved = !matches!(save, Saving::Conflict);
             Ok(save.change())
         };
-        let changed = self.api.catalog.change_texts(TextKind::Template, by, call.left(), save);
-        let all = changed.await.map_err(errors::not_changed)?;
+        let all = self
+            .api
+            .catalog
+            .change_texts(TextKind::Template, by, call.left(), save)
+            .await
+            .map_err(errors::not_changed)?;
         let library = self.api.actions.templates(space);
         let mut template = all.get(space, &name).map(|one| to_proto(&self.api, &library, one));
         let mut warnings = Vec::new();
@@ -160,8 +164,11 @@ impl TemplatesService {
                 save: None,
             }))
         };
-        let changed = self.api.catalog.change_texts(TextKind::Template, by, call.left(), remove);
-        changed.await.map_err(errors::not_changed)?;
+        self.api
+            .catalog
+            .change_texts(TextKind::Template, by, call.left(), remove)
+            .await
+            .map_err(errors::not_changed)?;
         Ok(v1::DeleteTemplateResponse { deleted })
     }
 
@@ -239,8 +246,10 @@ pub(super) fn not_found(name: &str) -> Status {
 }
 
 fn to_proto(api: &ApiContext, library: &Library, saved: &Arc<CatalogDraft>) -> v1::Template {
-    let parsed = library.parsed(saved).map(|source| (source.unfilled_html(), source.warnings()));
-    let (html, mistakes) = parsed.unwrap_or_else(|error| (String::new(), vec![error]));
+    let (html, mistakes) = library
+        .parsed(saved)
+        .map(|source| (source.unfilled_html(), source.warnings()))
+        .unwrap_or_else(|error| (String::new(), vec![error]));
     let outdated = template::outdated(saved);
     let space = &saved.workspace;
     let actions = &api.actions;

@@ -48,7 +48,6 @@ impl AnonymousCallers {
     pub fn recent(&self) -> Vec<AnonymousCaller> {
         let since = clock::wall().0 - DAY;
         let callers = self.0.lock();
-        let recent = callers.values().filter(|caller| caller.last_at > since);
-        recent.cloned().collect()
+        callers.values().filter(|caller| caller.last_at > since).cloned().collect()
     }
 }

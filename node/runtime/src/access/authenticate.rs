@@ -28,8 +28,7 @@ pub fn authenticate(
 ) -> Result<Caller, Status> {
     if extensions.get::<FromPeer>().is_some() {
         return Ok(headers.get(CALLER).map_or(Caller::NODE, |value| {
-            let caller = value.to_str().ok().and_then(Caller::decode);
-            caller.unwrap_or(Caller::ANONYMOUS)
+            value.to_str().ok().and_then(Caller::decode).unwrap_or(Caller::ANONYMOUS)
         }));
     }
     if headers.contains_key(FORWARDED) && api.catalog.access().guarded {
@@ -55,8 +54,10 @@ pub fn authenticate(
     {
         return Ok(caller);
     }
-    let mut names = connection.into_iter().flat_map(|c| c.certificate_names.iter());
-    let holder = names.find_map(|name| api.catalog.access().certificate_holder(name));
+    let holder = connection
+        .into_iter()
+        .flat_map(|c| c.certificate_names.iter())
+        .find_map(|name| api.catalog.access().certificate_holder(name));
     Ok(holder.map_or(unidentified, |principal| Caller {
         principal,
         via: Via::Certificate,

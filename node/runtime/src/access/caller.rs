@@ -237,15 +237,16 @@ impl Caller {
             Some(EVERYWHERE) => " for the whole cluster (*)".to_owned(),
             Some(workspace) => format!(" in workspace {workspace}"),
         };
-        let unrestricted = self.record(state).zip(place);
-        let unrestricted = unrestricted.map(|(p, place)| state.permissions(p, None, place));
+        let unrestricted =
+            self.record(state).zip(place).map(|(p, place)| state.permissions(p, None, place));
         let remedy = if unrestricted.is_some_and(|held| held.contains(permission)) {
             "the account has it, but this token is restricted; use another token".to_owned()
         } else {
-            let profiles = BUILT_IN
+            let mut profiles: Vec<_> = BUILT_IN
                 .iter()
-                .filter(|p| p.name != SUPER_ADMIN && p.permissions.contains(permission));
-            let mut profiles: Vec<_> = profiles.map(|profile| profile.name).collect();
+                .filter(|p| p.name != SUPER_ADMIN && p.permissions.contains(permission))
+                .map(|profile| profile.name)
+                .collect();
             if profiles.is_empty() {
                 profiles.push(SUPER_ADMIN);
             }

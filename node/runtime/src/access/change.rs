@@ -114,9 +114,12 @@ pub fn complete(before: &AccessState, mut change: AccessChange) -> Result<Access
 pub async fn confirm(api: &ApiContext, call: &CallContext) -> Vec<NodeId> {
     let request =
         v1::GetNodeAccessRequest { position: api.catalog.access().position, details: false };
-    let responses = ask_nodes(api, call, request).await.into_iter();
-    let silent = responses.filter(|(_, response)| response.is_none());
-    silent.map(|(node, _)| node).collect()
+    ask_nodes(api, call, request)
+        .await
+        .into_iter()
+        .filter(|(_, response)| response.is_none())
+        .map(|(node, _)| node)
+        .collect()
 }
 
 /// Calls `Access.GetNodeState` on every other node. One that is unreachable or slow has no response.
@@ -130,11 +133,12 @@ pub async fn ask_nodes(
     let request = &request;
     let cluster = api.topology.cluster();
     let reachable = &api.owners.others();
-    let others = cluster
+    let others: Vec<NodeId> = cluster
         .nodes
         .iter()
-        .filter(|(id, node)| **id != api.topology.me && state_of(node) != v1::NodeState::Removed);
-    let others: Vec<NodeId> = others.map(|(id, _)| *id).collect();
+        .filter(|(id, node)| **id != api.topology.me && state_of(node) != v1::NodeState::Removed)
+        .map(|(id, _)| *id)
+        .collect();
     let responses = others.into_iter().map(|node| async move {
         if !reachable.contains(&node) {
             return (node, None);

@@ -38,10 +38,12 @@ pub async fn exchange(mut request: Request, next: Next) -> Response {
 
 fn find(headers: &HeaderMap) -> Option<SessionCookie> {
     // HTTP/2 may split cookies over several headers, and other applications' cookies may not be ASCII.
-    let lines = headers.get_all(header::COOKIE).iter();
-    let pairs = lines.flat_map(|line| line.as_bytes().split(|byte| *byte == b';'));
-    let mut pairs = pairs.filter_map(|pair| std::str::from_utf8(pair).ok());
-    let value = pairs.find_map(|pair| pair.trim().strip_prefix(NAME)?.strip_prefix('='))?;
+    let value = headers
+        .get_all(header::COOKIE)
+        .iter()
+        .flat_map(|line| line.as_bytes().split(|byte| *byte == b';'))
+        .filter_map(|pair| std::str::from_utf8(pair).ok())
+        .find_map(|pair| pair.trim().strip_prefix(NAME)?.strip_prefix('='))?;
     Some(SessionCookie(value.to_owned()))
 }
 

@@ -101,9 +101,10 @@ pub async fn apply(catalog: &Catalog, config: &Config, me: NodeId) -> Result<(),
             add_administrator(&state.access, &secret, &mut change).map_err(NodeError::Other)?;
         }
         if change != AccessChange::default() {
-            let changed = catalog
-                .change_unviewed(ACTOR, limits::DEADLINE_MAX, |_| Ok(Some(Change::Access(change))));
-            changed.await.map_err(|error| NodeError::other(&error))?;
+            catalog
+                .change_unviewed(ACTOR, limits::DEADLINE_MAX, |_| Ok(Some(Change::Access(change))))
+                .await
+                .map_err(|error| NodeError::other(&error))?;
         }
     }
     if catalog.access().guarded {

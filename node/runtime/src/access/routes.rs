@@ -35,8 +35,7 @@ async fn check(
     mut request: Request,
     next: Next,
 ) -> Response {
-    let path = request.extensions().get::<MatchedPath>();
-    let path = path.map_or("", MatchedPath::as_str);
+    let path = request.extensions().get::<MatchedPath>().map_or("", MatchedPath::as_str);
     let Some((operation, rule)) = row(&rules, path) else {
         let text = format!("the route {path} has no access rule; please report this bug");
         return refusal(&errors::with_reason(Code::PermissionDenied, "no_rule", text));
@@ -59,8 +58,7 @@ fn admit(
     let headers = request.headers();
     let caller = admit_identity(api, rule, operation, headers, request.extensions())?;
     let admission = Admission { caller, rule, operation, workspace: None };
-    let program = headers.get(header::USER_AGENT);
-    let program = program.and_then(|value| value.to_str().ok());
+    let program = headers.get(header::USER_AGENT).and_then(|value| value.to_str().ok());
     admission.admit(api, program.unwrap_or_default())?;
     Ok(caller)
 }

@@ -171,8 +171,10 @@ impl Admission {
             {
                 api.observed.uses.note(id, credential, now);
             }
-            let left = credential.and_then(expiry).map(|at| at.abs_diff(now));
-            let pause = left.map_or(RECHECK_EVERY, Duration::from_micros);
+            let pause = credential
+                .and_then(expiry)
+                .map(|at| at.abs_diff(now))
+                .map_or(RECHECK_EVERY, Duration::from_micros);
             drop(state);
             // `api` keeps the channel's sender alive, so this ends only with a change or the timeout.
             let changed = tokio::time::timeout(pause.min(RECHECK_EVERY), changes.changed());

@@ -49,12 +49,13 @@ pub async fn read(
     request: &ReadChainRequest,
 ) -> Result<ReadChainResponse, Status> {
     let Some(shard) = request.shard else {
-        let here = || async {
-            let confirmed = api.catalog.group().read_index(call.until).await;
-            confirmed
-                .map_err(|e| with_reason(Code::Unavailable, errors::NOT_OWNER, e.to_string()))?;
-            read_here(api, None, request).await
-        };
+        let here =
+            || async {
+                api.catalog.group().read_index(call.until).await.map_err(|e| {
+                    with_reason(Code::Unavailable, errors::NOT_OWNER, e.to_string())
+                })?;
+                read_here(api, None, request).await
+            };
         return api.owners.at_catalog_owner(call, request, here, Read).await;
     };
     let shard = shard_of(&api.membership, shard)?;
@@ -69,9 +70,10 @@ async fn read_here(
 ) -> Result<ReadChainResponse, Status> {
     let history = api.catalog.history().clone();
     let request = request.clone();
-    let read = tokio::task::spawn_blocking(move || query::read(&history, shard, &request));
-    let read = read.await.map_err(|e| Status::internal(e.to_string()))?;
-    read.map_err(|e| with_reason(Code::DataLoss, "unreadable", e.to_string()))
+    tokio::task::spawn_blocking(move || query::read(&history, shard, &request))
+        .await
+        .map_err(|e| Status::internal(e.to_string()))?
+        .map_err(|e| with_reason(Code::DataLoss, "unreadable", e.to_string()))
 }
 
 pub(super) type Outgoing = Batcher<Vec<AuditRow>, Result<(), Status>>;
@@ -84,8 +86,11 @@ pub async fn append(api: &ApiContext, rows: Vec<AuditRow>) -> Result<(), Status>
     api.require(Feature::Audit)?;
     let serve = |backlog| forward(api.owners.clone(), backlog);
     let until = CallContext::internal().until;
-    let appended = api.audit.outgoing.submit(rows, until, serve).await;
-    appended.map_err(|error| errors::not_changed(error.into()))?
+    api.audit
+        .outgoing
+        .submit(rows, until, serve)
+        .await
+        .map_err(|error| errors::not_changed(error.into()))?
 }
 
 async fn forward(owners: Owners, mut backlog: Backlog<Vec<AuditRow>, Result<(), Status>>) {
@@ -110,8 +115,10 @@ async fn append_at_owner(
 ) -> Result<AppendRowsResponse, Status> {
     let here = || async {
         let catalog = &owners.membership.catalog;
-        let appended = catalog.append_audit(request.rows.clone(), call.until);
-        appended.await.map_err(errors::not_changed)?;
+        catalog
+            .append_audit(request.rows.clone(), call.until)
+            .await
+            .map_err(errors::not_changed)?;
         Ok(AppendRowsResponse {})
     };
     owners.at_catalog_owner(call, request, here, Append).await

@@ -63,8 +63,10 @@ impl Listings {
         let mut all = self.0.lock();
         if !all.contains_key(&key) {
             all.retain(|_, listing| listing.since.elapsed() < WINDOW);
-            let smallest = all.iter().min_by_key(|(_, one)| one.customers.len());
-            let smallest = smallest.filter(|_| all.len() >= CALLERS);
+            let smallest = all
+                .iter()
+                .min_by_key(|(_, one)| one.customers.len())
+                .filter(|_| all.len() >= CALLERS);
             if let Some(smallest) = smallest.map(|(key, _)| key.clone()) {
                 all.remove(&smallest);
             }
@@ -73,9 +75,10 @@ impl Listings {
         if listing.since.elapsed() >= WINDOW {
             *listing = Listing::new();
         }
-        let new = customers.into_iter();
-        let new = new.filter(|customer| !listing.customers.contains(customer));
-        let new: HashSet<u64> = new.collect();
+        let new: HashSet<u64> = customers
+            .into_iter()
+            .filter(|customer| !listing.customers.contains(customer))
+            .collect();
         if listing.customers.len() + new.len() <= CUSTOMERS {
             listing.customers.extend(new);
             return Volume::Small;

@@ -127,8 +127,7 @@ impl Listen {
     /// `Strict-Transport-Security` would break that, because it covers all of a host's ports.
     pub(crate) fn shares_host_with_plain_http(&self, url: Option<&str>) -> bool {
         let host = |url: &str| Some(Url::parse(url).ok()?.host_str()?.to_owned());
-        let mut configured = self.public_url.iter().chain(&self.console_url);
-        let is_configured = configured.any(|other| {
+        let is_configured = self.public_url.iter().chain(&self.console_url).any(|other| {
             other.starts_with("http://") && url.is_none_or(|url| host(url) == host(other))
         });
         let is_direct = self.public.is_some() && self.public_url.is_none();

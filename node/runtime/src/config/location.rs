@@ -53,10 +53,11 @@ impl Location {
         };
         match text.split_once("://") {
             None => std::path::absolute(text).map(Location::Folder).map_err(|_| wrong()),
-            Some((scheme, _)) if scheme.eq_ignore_ascii_case("file") => {
-                let path = url::Url::parse(text).ok().and_then(|url| url.to_file_path().ok());
-                path.map(Location::Folder).ok_or_else(wrong)
-            }
+            Some((scheme, _)) if scheme.eq_ignore_ascii_case("file") => url::Url::parse(text)
+                .ok()
+                .and_then(|url| url.to_file_path().ok())
+                .map(Location::Folder)
+                .ok_or_else(wrong),
             Some((scheme, rest)) if scheme.eq_ignore_ascii_case("s3") => {
                 let (bucket, prefix) = rest.split_once('/').unwrap_or((rest, ""));
                 if bucket.is_empty()

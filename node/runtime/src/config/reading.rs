@@ -38,8 +38,10 @@ pub(super) fn address_in_file<'de, D: Deserializer<'de>>(from: D) -> Result<Sock
 pub(super) fn optional_address_in_file<'de, D: Deserializer<'de>>(
     from: D,
 ) -> Result<Option<SocketAddr>, D::Error> {
-    let parsed = Option::<String>::deserialize(from)?.map(|text| address(&text));
-    parsed.transpose().map_err(serde::de::Error::custom)
+    Option::<String>::deserialize(from)?
+        .map(|text| address(&text))
+        .transpose()
+        .map_err(serde::de::Error::custom)
 }
 
 pub(super) fn explain(error: figment::Error) -> String {

@@ -63,8 +63,8 @@ async fn handle(
         downloads::admit(&api, &call.caller, (spec.path, workspace)).map_err(denied)?;
     }
     let handled = run(&api, &call, &spec, request.prepare(call));
-    let reply = sojourn_engine::audit::within(audited.operation.clone(), handled).await;
-    let reply = reply.map_err(denied)?;
+    let reply =
+        sojourn_engine::audit::within(audited.operation.clone(), handled).await.map_err(denied)?;
     if let (Some(workspace), Reply::Message(encoded)) = (client_workspace, &reply) {
         downloads::count(&api, &call.caller, (spec.path, workspace), encoded).map_err(denied)?;
     }

@@ -65,8 +65,7 @@ impl Rehearser {
             }
             Ok(v1::RehearseResponse { results })
         };
-        let rehearsed = api.catalog.rehearse(call.until, Box::pin(steps)).await;
-        rehearsed.map_err(errors::not_changed)?
+        api.catalog.rehearse(call.until, Box::pin(steps)).await.map_err(errors::not_changed)?
     }
 
     async fn step(
@@ -77,8 +76,8 @@ impl Rehearser {
         step: &v1::RehearsalStep,
     ) -> Result<Bytes, Status> {
         let unsupported = || errors::invalid_field("method", "this method cannot be rehearsed");
-        let row = self.rows.iter().find(|row| row.spec.path == step.method);
-        let row = row.ok_or_else(unsupported)?;
+        let row =
+            self.rows.iter().find(|row| row.spec.path == step.method).ok_or_else(unsupported)?;
         let (Rule::Needs(permission), Some(decode)) = (row.spec.rule, &row.decode) else {
             return Err(unsupported());
         };

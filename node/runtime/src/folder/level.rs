@@ -82,8 +82,8 @@ impl FolderLevel {
     pub(super) fn read(dir: &Path) -> Result<FolderLevel, String> {
         let locked = parse_format(&read_text(&dir.join("FORMAT"))?)?;
         // The node can learn the level again, so a missing or damaged file is harmless.
-        let reached = read_text(&dir.join(LEVEL_FILE)).ok();
-        let reached = reached.and_then(|text| text.parse::<u32>().ok());
+        let reached =
+            read_text(&dir.join(LEVEL_FILE)).ok().and_then(|text| text.parse::<u32>().ok());
         let recorded = Recorded {
             locked,
             reached: reached.unwrap_or(0).min(locked.max(LAST_AUTOMATIC_LEVEL)),

@@ -47,8 +47,7 @@ const OWN: &[&str] = &[
 /// Whether the node created this entry. Anything else, such as backups or certificates, is never moved or deleted.
 pub(super) fn is_own(name: &OsStr) -> bool {
     let name = name.to_string_lossy();
-    let mut suffixes = OWN.iter().filter_map(|own| name.strip_prefix(*own));
-    suffixes.any(|suffix| {
+    OWN.iter().filter_map(|own| name.strip_prefix(*own)).any(|suffix| {
         matches!(suffix, "" | ".part" | ".new" | ".old") || suffix.starts_with(".damaged")
     })
 }
@@ -68,8 +67,7 @@ pub fn request(dir: &Path, peers: &[String]) -> io::Result<()> {
 /// The peer addresses that were given to [`request`].
 pub(crate) fn peers_to_rejoin(dir: &Path) -> Vec<String> {
     let marker = fs::read_to_string(dir.join(SET_ASIDE).join(MARKER)).unwrap_or_default();
-    let addresses = marker.lines().filter_map(|line| line.strip_prefix(JOIN_PREFIX));
-    addresses.map(str::to_owned).collect()
+    marker.lines().filter_map(|line| line.strip_prefix(JOIN_PREFIX)).map(str::to_owned).collect()
 }
 
 /// Whether the directory belonged to a removed node. It must then never create a cluster by itself.

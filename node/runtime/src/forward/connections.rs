@@ -66,8 +66,7 @@ impl Connections {
         {
             return Ok(known.clone());
         }
-        let endpoint = Endpoint::from_shared(format!("http://{address}"));
-        let endpoint = endpoint
+        let endpoint = Endpoint::from_shared(format!("http://{address}"))
             .map_err(|e| format!("the address {address:?} of node {node} cannot be used: {e}"))?;
         let channel = endpoint
             .connect_timeout(CONNECT_WITHIN)

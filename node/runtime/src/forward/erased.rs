@@ -80,8 +80,9 @@ impl Owners {
         let path = R::PATH;
         let encode = &|| R::encode_request(request);
         let here = |shard| erase(here(shard));
-        let response = self.boxed_at_owner(call, kind, shard, Outgoing { path, encode }, &here);
-        response.await?.into_typed::<R>()
+        self.boxed_at_owner(call, kind, shard, Outgoing { path, encode }, &here)
+            .await?
+            .into_typed::<R>()
     }
 
     /// Like [`Owners::at_owner`], for the catalog's owner.
@@ -101,8 +102,7 @@ impl Owners {
         let path = R::PATH;
         let encode = &|| R::encode_request(request);
         let here = || erase(here());
-        let response = self.boxed_at_catalog_owner(call, Outgoing { path, encode }, &here);
-        response.await?.into_typed::<R>()
+        self.boxed_at_catalog_owner(call, Outgoing { path, encode }, &here).await?.into_typed::<R>()
     }
 
     /// Reads from a shard. By default, the read is linearizable and runs on the owner. With `stale`, it runs on this
@@ -126,8 +126,9 @@ impl Owners {
         let path = R::PATH;
         let encode = &|| R::encode_request(request);
         let here = |shard, freshness| erase(here(shard, freshness));
-        let response = self.boxed_read(call, shard, Outgoing { path, encode }, options, &here);
-        response.await?.into_typed::<R>()
+        self.boxed_read(call, shard, Outgoing { path, encode }, options, &here)
+            .await?
+            .into_typed::<R>()
     }
 
     /// Calls an RPC on another node.
@@ -143,8 +144,7 @@ impl Owners {
     ) -> Result<R::Response, Status> {
         let path = R::PATH;
         let encode = &|| R::encode_request(request);
-        let response = self.send(node, call, Outgoing { path, encode });
-        response.await?.into_typed::<R>()
+        self.send(node, call, Outgoing { path, encode }).await?.into_typed::<R>()
     }
 
     fn boxed_at_owner<'a, 'h: 'a>(

@@ -62,8 +62,7 @@ pub(super) async fn run(
         };
         let why = match opened {
             Ok(stream) => {
-                let carried = carry(stream, &mut batch, waiting, &mut signals, &events, &given_up);
-                carried.await
+                carry(stream, &mut batch, waiting, &mut signals, &events, &given_up).await
             }
             Err(why) => Some((why, HashSet::new(), waiting)),
         };

@@ -155,8 +155,8 @@ impl Owners {
         options: Option<&v1::ReadOptions>,
         here: &(dyn Fn(Arc<Shard>, ReadFreshness) -> Handling<'a> + Sync),
     ) -> Result<Response, Status> {
-        let at_least = options.and_then(|o| o.at_least.as_ref());
-        let at_least = at_least.filter(|p| p.shard == u32::from(shard));
+        let at_least =
+            options.and_then(|o| o.at_least.as_ref()).filter(|p| p.shard == u32::from(shard));
         let stale = options.is_some_and(|o| o.stale);
         if (stale || at_least.is_some())
             && let Some(replica) = self.membership.shards.local(shard)
@@ -235,8 +235,13 @@ impl Owners {
             Owner::There(node) => Some(node),
             Owner::Here(_) | Owner::Unknown => None,
         };
-        let layout = self.membership.topology.cluster().layout().ok();
-        let voters = layout.map(|l| l.voters(ShardId(shard)).to_vec());
+        let voters = self
+            .membership
+            .topology
+            .cluster()
+            .layout()
+            .ok()
+            .map(|l| l.voters(ShardId(shard)).to_vec());
         let heard = self.membership.topology.heard();
         let mut nodes: Vec<NodeId> = owner.into_iter().collect();
         for node in voters.into_iter().flatten() {
@@ -257,8 +262,10 @@ impl Owners {
             .iter()
             .filter(|(id, node)| **id != me && state_of(node) != v1::NodeState::Removed);
         let heard = self.membership.topology.heard();
-        let members = members.map(|(id, _)| *id);
-        members.filter(|node| heard.get(node).is_some_and(|h| h.why.is_none())).collect()
+        members
+            .map(|(id, _)| *id)
+            .filter(|node| heard.get(node).is_some_and(|h| h.why.is_none()))
+            .collect()
     }
 
     /// Implements [`Owners::forward`].

@@ -152,8 +152,10 @@ fn of_cluster(status: &ClusterStatus, problems: &mut Problems) {
             advice,
         );
     }
-    let reached = status.nodes.iter().filter(|node| node.reachable);
-    let versions: BTreeSet<&str> = reached
+    let versions: BTreeSet<&str> = status
+        .nodes
+        .iter()
+        .filter(|node| node.reachable)
         .map(|node| if node.program.is_empty() { "an earlier one" } else { &node.program })
         .collect();
     if versions.len() > 1 {

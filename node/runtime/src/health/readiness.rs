@@ -77,8 +77,7 @@ fn holds_its_replicas(api: &ApiContext) -> Result<(), String> {
     let me = api.membership.me;
     let cluster = api.topology.cluster();
     let in_state = |state: NodeState| -> BTreeSet<NodeId> {
-        let nodes = cluster.present().filter(|node| state_of(node) == state);
-        nodes.map(|node| node.id).collect()
+        cluster.present().filter(|node| state_of(node) == state).map(|node| node.id).collect()
     };
     if in_state(NodeState::Draining).contains(&me) {
         return Ok(());

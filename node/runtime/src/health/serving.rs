@@ -47,8 +47,12 @@ fn address(node: &NodeStatus) -> &str {
 }
 
 fn cut_off(node: &NodeStatus, status: &ClusterStatus, problems: &mut Problems) {
-    let callers = status.nodes.iter().filter(|other| other.broken_links.contains(&id(node)));
-    let callers: Vec<u64> = callers.map(id).collect();
+    let callers: Vec<u64> = status
+        .nodes
+        .iter()
+        .filter(|other| other.broken_links.contains(&id(node)))
+        .map(id)
+        .collect();
     let names = NodeNames::of(status);
 
     let mut text = format!("{} is running but cut off from the majority", label(node));
@@ -84,8 +88,12 @@ fn unreachable_owner(node: &NodeStatus, status: &ClusterStatus, problems: &mut P
         (false, false) => "this node cannot forward requests to it",
         (false, true) => return,
     };
-    let owned = status.shards.iter().filter(|shard| shard.owner == id(node));
-    let owned: Vec<u32> = owned.map(|shard| shard.shard).collect();
+    let owned: Vec<u32> = status
+        .shards
+        .iter()
+        .filter(|shard| shard.owner == id(node))
+        .map(|shard| shard.shard)
+        .collect();
     let (level, what) = if !owned.is_empty() {
         (Unavailable, listed("shard", &owned))
     } else if status.catalog_owner == id(node) {

@@ -132,8 +132,7 @@ async fn convert(
     if input.len() <= INLINE_BYTES {
         return conversion(&input);
     }
-    let task = tokio::task::spawn_blocking(move || conversion(&input));
-    task.await.map_err(internal)?
+    tokio::task::spawn_blocking(move || conversion(&input)).await.map_err(internal)?
 }
 
 fn grpc_request(

@@ -142,8 +142,9 @@ impl Connection for Channel {
 impl Roster for Catalog {
     fn nodes(&self) -> BTreeMap<NodeId, Option<String>> {
         let cluster = self.cluster().borrow().clone();
-        let nodes = cluster.nodes.values();
-        nodes
+        cluster
+            .nodes
+            .values()
             .map(|node| {
                 (node.id, (state_of(node) != v1::NodeState::Removed).then(|| node.peer.clone()))
             })

@@ -42,8 +42,11 @@ pub fn write(dir: &Path, file: &PeersFile) -> std::io::Result<()> {
 
 /// The last known peer addresses of the other nodes.
 pub fn addresses(file: &PeersFile) -> BTreeSet<String> {
-    let starts = file.known.iter().filter_map(|known| known.start.as_ref());
-    starts.map(|start| start.peer.clone()).collect()
+    file.known
+        .iter()
+        .filter_map(|known| known.start.as_ref())
+        .map(|start| start.peer.clone())
+        .collect()
 }
 
 /// Compares the folder's identity with this file's copy. A flipped bit in `node-id` would otherwise

@@ -55,8 +55,7 @@ impl Exposure {
         let has_public_port = listen.public.is_some();
 
         let public_url = listen.public_url.iter().filter(|_| !has_public_port);
-        let mut urls = listen.console_url.iter().chain(public_url);
-        let url = urls.find(|url| is_remote(url)).cloned();
+        let url = listen.console_url.iter().chain(public_url).find(|url| is_remote(url)).cloned();
         let address = exposed_address(listen).map(|address| address.to_string());
         let proxy = (!listen.trusted_proxies.is_empty()).then_some(Entrance::TrustedProxy);
 
@@ -81,8 +80,9 @@ impl Exposure {
         if self.is_intended {
             return None;
         }
-        let saved_url = saved_url.filter(|url| self.uses_saved_url && is_remote(url));
-        let saved = saved_url.map(|url| Entrance::Address(url.to_owned()));
+        let saved = saved_url
+            .filter(|url| self.uses_saved_url && is_remote(url))
+            .map(|url| Entrance::Address(url.to_owned()));
         let was_forwarded = self.was_forwarded.load(Ordering::Relaxed);
         let observed = was_forwarded.then_some(Entrance::ObservedProxy);
         self.configured.clone().or(saved).or(observed)
@@ -111,8 +111,7 @@ pub(crate) fn own_entrance(membership: &ClusterContext) -> Option<String> {
         return None;
     }
     let state = membership.catalog.state();
-    let saved = state.email_settings.as_ref();
-    let saved_url = saved.map(|settings| settings.public_url.as_str());
+    let saved_url = state.email_settings.as_ref().map(|settings| settings.public_url.as_str());
     let entrance = membership.listeners.exposure.entrance(saved_url)?;
     Some(entrance.describe(&membership.node_label(membership.me)))
 }
@@ -135,9 +134,12 @@ pub fn warning(membership: &ClusterContext) -> String {
 fn peer_entrance(membership: &ClusterContext) -> Option<String> {
     let heard = membership.topology.heard();
     let cluster = membership.topology.cluster();
-    let reports = cluster.present().filter_map(|node| heard.get(&node.id)?.status.as_ref());
-    let mut entrances = reports.map(|report| &report.open_entrance);
-    entrances.find(|entrance| !entrance.is_empty()).cloned()
+    cluster
+        .present()
+        .filter_map(|node| heard.get(&node.id)?.status.as_ref())
+        .map(|report| &report.open_entrance)
+        .find(|entrance| !entrance.is_empty())
+        .cloned()
 }
 
 fn one_line(problem: &HealthProblem) -> String {

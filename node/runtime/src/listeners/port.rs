@@ -58,8 +58,9 @@ impl Port {
     /// Returns a second handle to the same socket.
     pub(super) fn share(&self) -> Result<Port, NodeError> {
         let shared = self.listener.as_fd().try_clone_to_owned();
-        let listener = shared.and_then(|fd| TcpListener::from_std(fd.into()));
-        let listener = listener.map_err(|e| NodeError::other(&e))?;
+        let listener = shared
+            .and_then(|fd| TcpListener::from_std(fd.into()))
+            .map_err(|e| NodeError::other(&e))?;
         Port::new(listener, self.security.clone(), self.connections.clone())
     }
 

@@ -42,8 +42,11 @@ impl TrustedProxies {
         if !self.contains(peer) {
             return peer;
         }
-        let lines = headers.get_all("x-forwarded-for").iter().rev();
-        let hops = lines.flat_map(|line| line.as_bytes().rsplit(|byte| *byte == b','));
+        let hops = headers
+            .get_all("x-forwarded-for")
+            .iter()
+            .rev()
+            .flat_map(|line| line.as_bytes().rsplit(|byte| *byte == b','));
         let mut client = peer;
         for hop in hops.map_while(parse_hop) {
             client = hop;

@@ -37,8 +37,8 @@ impl GrpcPorts {
                 port.share()?,
                 |mut port| async move { Some((port.next().await, port)) },
             );
-        let local = socket.map(AdminSocket::incoming).transpose();
-        let local = local.map_err(|e| NodeError::other(&e))?;
+        let local =
+            socket.map(AdminSocket::incoming).transpose().map_err(|e| NodeError::other(&e))?;
         let accepted = match local {
             Some(local) => stream::select(tcp, local).boxed(),
             None => tcp.boxed(),
@@ -116,8 +116,7 @@ async fn respond(
     }
     let host = request.headers().get(header::HOST);
     let is_local = has_tls && host.is_some_and(|host| host.to_str().is_ok_and(is_localhost));
-    let response = pages.oneshot(request).await;
-    let mut response = response.unwrap_or_else(|never| match never {});
+    let mut response = pages.oneshot(request).await.unwrap_or_else(|never| match never {});
     let headers = response.headers_mut();
     let kind = headers.get(header::CONTENT_TYPE);
     if kind.is_some_and(|kind| kind.as_bytes().starts_with(b"application/grpc")) {

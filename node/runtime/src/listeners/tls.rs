@@ -54,8 +54,7 @@ fn names(chain: &[CertificateDer<'_>]) -> Vec<String> {
     let Some(Ok(cert)) = chain.first().map(EndEntityCert::try_from) else {
         return Vec::new();
     };
-    let names = cert.valid_uri_names().chain(cert.valid_dns_names());
-    names.map(str::to_owned).collect()
+    cert.valid_uri_names().chain(cert.valid_dns_names()).map(str::to_owned).collect()
 }
 
 fn load(reader: &mut Reader, files: &ClientTls, peer_ca: Option<&Path>) -> Result<Loaded, String> {
@@ -115,8 +114,7 @@ fn are_related(one: &[CertificateDer<'_>], other: &[CertificateDer<'_>]) -> bool
         issued || parent.subject_public_key_info[..] == own.subject_public_key_info[..]
     };
     let related = |a: &CertificateDer<'_>| {
-        let mut others = other.iter();
-        others.any(|b| is_same_or_issuer(a, b) || is_same_or_issuer(b, a))
+        other.iter().any(|b| is_same_or_issuer(a, b) || is_same_or_issuer(b, a))
     };
     one.iter().any(related)
 }

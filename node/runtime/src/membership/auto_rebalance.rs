@@ -62,9 +62,12 @@ impl Spared {
     /// Updates the set from the latest change and the unreachable nodes.
     pub fn look(&mut self, cluster: &ClusterState, away: &BTreeSet<NodeId>) {
         self.nodes.retain(|node| away.contains(node));
-        let last = cluster.change.as_ref();
-        let last = last.filter(|c| change_state(c) == v1::ChangeState::Cancelled);
-        let Some(cancelled) = last.filter(|c| c.id != self.change) else {
+        let Some(cancelled) = cluster
+            .change
+            .as_ref()
+            .filter(|c| change_state(c) == v1::ChangeState::Cancelled)
+            .filter(|c| c.id != self.change)
+        else {
             return;
         };
         self.change.clone_from(&cancelled.id);
@@ -234,8 +237,10 @@ async fn begin(
     let asked = wishes.clone();
     // Planning is slow with many shards, so it runs on another thread, on a snapshot.
     let planned =
-        tokio::task::spawn_blocking(move || changes::plan(&cluster, &asked, &away, &voters)).await;
-    let planned = planned.map_err(|e| e.to_string())??.healing(&super::status::of(membership));
+        tokio::task::spawn_blocking(move || changes::plan(&cluster, &asked, &away, &voters))
+            .await
+            .map_err(|e| e.to_string())??
+            .healing(&super::status::of(membership));
     if planned.is_empty() {
         return Ok(());
     }

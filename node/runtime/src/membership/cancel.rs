@@ -48,8 +48,11 @@ pub async fn as_it_is(
     let before: Vec<stored::ShardVoters> = before.map_or_else(Vec::new, |b| b.shards);
     let moving: Vec<u16> = change
         .map(|c| {
-            let left = c.shards.iter().filter(|s| !c.moved.contains(s));
-            left.filter_map(|s| u16::try_from(*s).ok()).collect()
+            c.shards
+                .iter()
+                .filter(|s| !c.moved.contains(s))
+                .filter_map(|s| u16::try_from(*s).ok())
+                .collect()
         })
         .unwrap_or_default();
     let settling = moving.into_iter().map(|shard| {
@@ -113,8 +116,7 @@ async fn settle(
             // Joint consensus needs both majorities, so the change can only be completed.
             Ok(truth) if !truth.target.is_empty() => {
                 let voters = truth.target.into_iter().collect();
-                let step = step(truth.owner, Step::ChangeVoters(wire::StepVoters { voters }));
-                step.await
+                step(truth.owner, Step::ChangeVoters(wire::StepVoters { voters })).await
             }
             Ok(truth) if truth.changing => Err("its members are being changed".to_owned()),
             Ok(truth) => match truth.learners.first() {

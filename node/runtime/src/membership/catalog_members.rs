@@ -45,8 +45,7 @@ pub async fn keep_catalog(membership: Arc<ClusterContext>) {
 
 /// Whether a node's last status shows that it could own the catalog.
 fn takes_over(heard: Option<&PeerStatus>) -> bool {
-    let status = heard.filter(|h| h.why.is_none());
-    let status = status.and_then(|h| h.status.as_ref());
+    let status = heard.filter(|h| h.why.is_none()).and_then(|h| h.status.as_ref());
     status.filter(|s| !s.stopping).is_some_and(|status| {
         let catalog = |g: &GroupStatus| g.group == GroupId::CATALOG.0 && g.role == "follower";
         status.groups.iter().any(catalog)

@@ -48,8 +48,13 @@ impl Planned {
             let voters = self.plan.target.voters(shard).to_vec();
             let add: Vec<NodeId> =
                 voters.iter().filter(|node| !found.voters.contains(node)).copied().collect();
-            let members = found.voters.iter().chain(&found.learners);
-            let remove = members.filter(|node| !voters.contains(node)).copied().collect();
+            let remove = found
+                .voters
+                .iter()
+                .chain(&found.learners)
+                .filter(|node| !voters.contains(node))
+                .copied()
+                .collect();
             // a move that waits for a node would hold up the change that removes it
             if add.iter().all(is_there) && self.plan.moves.iter().all(|m| m.shard != shard) {
                 self.plan.moves.push(Move { shard, add, remove, voters });

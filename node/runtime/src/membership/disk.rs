@@ -131,10 +131,9 @@ pub fn lacks_room(voters: &[NodeId], short: &[NodeId], away: &[NodeId]) -> bool 
 
 fn any_lacks_room(membership: &ClusterContext) -> bool {
     let heard = membership.topology.heard();
-    let others = heard
+    let short: Vec<NodeId> = heard
         .iter()
-        .filter(|(_, heard)| heard.status.as_ref().is_some_and(|status| status.disk_short));
-    let short: Vec<NodeId> = others
+        .filter(|(_, heard)| heard.status.as_ref().is_some_and(|status| status.disk_short))
         .map(|(node, _)| *node)
         .chain(membership.disk.is_short().then_some(membership.me))
         .collect();

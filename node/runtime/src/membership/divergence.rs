@@ -13,8 +13,11 @@ pub struct Divergence(Mutex<BTreeMap<u32, Comparison>>);
 impl Divergence {
     /// Records the hashes of a shard's replicas at a log index. Returns whether other nodes need to hear of it.
     pub fn record(&self, shard: u32, index: u64, replicas: &[ReplicaHash]) -> bool {
-        let hashes = replicas.iter().map(|replica| replica.hash.as_str());
-        let reported: Vec<&str> = hashes.filter(|hash| !hash.is_empty()).collect();
+        let reported: Vec<&str> = replicas
+            .iter()
+            .map(|replica| replica.hash.as_str())
+            .filter(|hash| !hash.is_empty())
+            .collect();
         let differs = reported.iter().any(|hash| *hash != reported[0]);
         // A replica that did not respond may be the one that differed.
         let healed = reported.len() == replicas.len() && self.differs(shard);

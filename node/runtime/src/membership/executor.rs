@@ -106,8 +106,10 @@ async fn carry_out(membership: &Arc<ClusterContext>, cluster: &ClusterState) {
         return;
     };
     let carrying = Carrying { membership, id: &change.id, note: Mutex::new(change.note.clone()) };
-    let left = change.shards.iter().filter(|s| !change.moved.contains(s));
-    let mut left: VecDeque<Moving> = left
+    let mut left: VecDeque<Moving> = change
+        .shards
+        .iter()
+        .filter(|s| !change.moved.contains(s))
         .filter_map(|s| u16::try_from(*s).ok())
         .map(|shard| Moving {
             shard,
@@ -130,8 +132,7 @@ async fn carry_out(membership: &Arc<ClusterContext>, cluster: &ClusterState) {
         if moving.is_empty() && left.is_empty() {
             break;
         }
-        let next = left.front().filter(|_| moving.len() < AT_ONCE);
-        let after = next.map(|m| m.after);
+        let after = left.front().filter(|_| moving.len() < AT_ONCE).map(|m| m.after);
         tokio::select! {
             Some((mut moved, waits)) = moving.next() => {
                 let Some(Waits { why, node }) = waits else {
@@ -258,8 +259,7 @@ impl Carrying<'_> {
                 step: name.clone(),
                 since: clock::wall().0,
             };
-            let begun = self.record(Some(Progress::Begun(begun))).await;
-            begun.map_err(now)?;
+            self.record(Some(Progress::Begun(begun))).await.map_err(now)?;
             moving.recorded = name;
         }
         let awaited = match step {
@@ -325,8 +325,8 @@ pub async fn groups_of(
         level: NEWEST_LEVEL,
     };
     let mut client = NodesClient::new(channel);
-    let asked = tokio::time::timeout(LATE, client.status(request)).await;
-    let status = asked
+    let status = tokio::time::timeout(LATE, client.status(request))
+        .await
         .map_err(|_| format!("{} is not responding", membership.node_label(node)))?
         .map_err(|e| format!("{}: {}", membership.node_label(node), e.message()))?;
     Ok(status.into_inner().groups)
@@ -344,10 +344,11 @@ pub async fn truth(membership: &ClusterContext, shard: u16) -> Result<Truth, Str
     };
     let groups = groups_of(membership, owner).await?;
     let id = own_groups::group_of(shard).0;
-    let group = groups.into_iter().find(|g| g.group == id);
-    let group = group.filter(|g| g.role == "owner");
-    let group =
-        group.ok_or_else(|| format!("{} no longer owns it", membership.node_label(owner)))?;
+    let group = groups
+        .into_iter()
+        .find(|g| g.group == id)
+        .filter(|g| g.role == "owner")
+        .ok_or_else(|| format!("{} no longer owns it", membership.node_label(owner)))?;
     Ok(Truth {
         owner,
         voters: group.voters.into_iter().collect(),
@@ -387,8 +388,8 @@ pub async fn take(
     } else {
         let channel = membership.transport.channel(owner).map_err(|e| e.to_string())?;
         let mut client = NodesClient::new(channel);
-        let asked = tokio::time::timeout(STEP_WITHIN + LATE, client.step(request)).await;
-        asked
+        tokio::time::timeout(STEP_WITHIN + LATE, client.step(request))
+            .await
             .map_err(|_| format!("{name}: {} is not responding", membership.node_label(owner)))?
             .map_err(|e| format!("{name}: {}", e.message()))?
             .into_inner()
@@ -405,8 +406,9 @@ pub async fn take(
 
 /// The nodes to remove when a change ends.
 fn removed(change: &stored::ClusterChange) -> Vec<NodeId> {
-    let wishes = change.wishes.iter();
-    wishes
+    change
+        .wishes
+        .iter()
         .filter_map(|w| match w.wish {
             Some(v1::wish::Wish::Remove(node)) => Some(node),
             _ => None,
@@ -434,8 +436,8 @@ async fn end(membership: &ClusterContext, id: &str) {
         let Some(change) = cluster.changing().filter(|c| c.id == id) else {
             return Ok(None);
         };
-        let removed = removed(change).into_iter();
-        let removed = removed
+        let removed = removed(change)
+            .into_iter()
             .map(|node| stored::NodeStateChange { node, state: v1::NodeState::Removed as u32 });
         Ok(Some(Change::ChangeProgress(stored::ChangeProgress {
             id: id.to_owned(),

@@ -72,8 +72,7 @@ impl Handover {
 impl ClusterContext {
     /// Lets the catalog's owner send a notice, unless it is handing over. Keep the guard until the result is committed.
     pub fn start_notice(&self) -> Option<RwLockReadGuard<'_, ()>> {
-        let guard = self.handover.notices.try_read().ok();
-        guard.filter(|_| !self.stopping.is_cancelled())
+        self.handover.notices.try_read().ok().filter(|_| !self.stopping.is_cancelled())
     }
 }
 

@@ -127,8 +127,7 @@ pub fn can_own(membership: &ClusterContext, node: NodeId, shard: u16, catalog: u
         &mine
     } else {
         heard = membership.topology.heard().remove(&node);
-        let status = heard.as_ref().filter(|h| h.why.is_none());
-        let status = status.and_then(|h| h.status.as_ref());
+        let status = heard.as_ref().filter(|h| h.why.is_none()).and_then(|h| h.status.as_ref());
         let Some(status) = status.filter(|s| !s.stopping) else {
             return false;
         };

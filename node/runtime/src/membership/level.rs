@@ -64,18 +64,18 @@ fn reached_automatic_level(membership: &ClusterContext) -> bool {
         Some(None) | None => membership.search.introductions.has_met(node),
     };
     let cluster = membership.topology.cluster();
-    let mut members = cluster.present().map(|node| node.id);
-    members.all(|node| node == membership.me || supports(node))
+    cluster.present().map(|node| node.id).all(|node| node == membership.me || supports(node))
 }
 
 /// The highest level that the cluster is known to have reached.
 fn known_level(membership: &ClusterContext) -> u32 {
-    let own = membership.catalog.level().get();
-    let own = own.max(membership.folder_level.reached());
+    let own = membership.catalog.level().get().max(membership.folder_level.reached());
     let heard = membership.topology.heard();
-    let reports = heard.values().filter_map(|heard| heard.status.as_ref());
-    let reported = reports.map(|status| status.cluster_level.min(NEWEST_LEVEL));
-    let level = reported.fold(own, u32::max);
+    let level = heard
+        .values()
+        .filter_map(|heard| heard.status.as_ref())
+        .map(|status| status.cluster_level.min(NEWEST_LEVEL))
+        .fold(own, u32::max);
     if level < LAST_AUTOMATIC_LEVEL && reached_automatic_level(membership) {
         return LAST_AUTOMATIC_LEVEL;
     }

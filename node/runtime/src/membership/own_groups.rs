@@ -114,8 +114,12 @@ pub fn status(membership: &ClusterContext) -> wire::StatusResponse {
 
 fn count_replicas(membership: &ClusterContext, trust: LogTrust) -> u32 {
     let shards = membership.shards.all();
-    let groups = shards.iter().map(|shard| &shard.group).chain([membership.catalog.group()]);
-    groups.map(|group| u32::from(group.log_trust() == trust)).sum()
+    shards
+        .iter()
+        .map(|shard| &shard.group)
+        .chain([membership.catalog.group()])
+        .map(|group| u32::from(group.log_trust() == trust))
+        .sum()
 }
 
 fn microseconds(seconds: u64) -> i64 {
@@ -125,8 +129,7 @@ fn microseconds(seconds: u64) -> i64 {
 /// The kinds of actor that have panicked recently.
 fn actor_failures(membership: &ClusterContext) -> Vec<v1::ActorFailure> {
     let since = sojourn_engine::clock::wall().0 - crate::jobs::REPORTED_FOR.as_micros() as i64;
-    let all = membership.actor_failures.panics().into_iter();
-    let recent = all.filter_map(|(actor, count)| {
+    let recent = membership.actor_failures.panics().into_iter().filter_map(|(actor, count)| {
         let (panics, latest) = count.get();
         let at = latest.filter(|at| at.0 > since)?.0;
         Some(v1::ActorFailure { actor: actor.to_owned(), at, panics })
@@ -136,10 +139,10 @@ fn actor_failures(membership: &ClusterContext) -> Vec<v1::ActorFailure> {
 
 fn replica_failures(membership: &ClusterContext) -> Vec<v1::ReplicaFailure> {
     let failures = membership.replica_failures.lock();
-    let failures = failures
+    failures
         .iter()
-        .map(|(shard, error)| v1::ReplicaFailure { shard: (*shard).into(), error: error.clone() });
-    failures.collect()
+        .map(|(shard, error)| v1::ReplicaFailure { shard: (*shard).into(), error: error.clone() })
+        .collect()
 }
 
 /// The status of every group on this node.

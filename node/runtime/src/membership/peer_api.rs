@@ -52,15 +52,14 @@ fn owner_of_catalog(
     hops: u32,
 ) -> Result<NodesClient<tonic::transport::Channel>, Status> {
     let unknown = || Status::unavailable("the catalog has no known owner at the moment; try again");
-    let owner = membership.catalog_owner().filter(|o| *o != membership.me);
-    let owner = owner.ok_or_else(unknown)?;
+    let owner = membership.catalog_owner().filter(|o| *o != membership.me).ok_or_else(unknown)?;
     if hops >= HOPS_MAX {
         return Err(Status::unavailable(format!(
             "node {owner} owns the catalog, not this one; try again"
         )));
     }
-    let channel = membership.transport.channel(owner);
-    let channel = channel.map_err(|e| Status::unavailable(e.to_string()))?;
+    let channel =
+        membership.transport.channel(owner).map_err(|e| Status::unavailable(e.to_string()))?;
     Ok(NodesClient::new(channel))
 }
 
@@ -137,8 +136,12 @@ impl PeerApi {
         }
         membership.transport.set_address(node.id, Some(peer));
         let until = Instant::now() + JOIN_WITHIN;
-        let added = membership.catalog.group().add_learner(node.id, until).await;
-        let at = added.map_err(|e| Status::unavailable(e.to_string()))?;
+        let at = membership
+            .catalog
+            .group()
+            .add_learner(node.id, until)
+            .await
+            .map_err(|e| Status::unavailable(e.to_string()))?;
         tracing::info!(node = node.id, peer = node.peer, "a node is joining");
         let members = cluster.present().map(|n| wire::Member { node: n.id, peer: n.peer.clone() });
         Ok(Response::new(wire::JoinResponse {
@@ -169,10 +172,11 @@ impl PeerApi {
             request.hops += 1;
             return owner.announce(request).await;
         }
-        let changed = membership
+        membership
             .catalog
-            .change_cluster("", JOIN_WITHIN, |cluster| join::announced(cluster, &request));
-        changed.await.map_err(errors::not_changed)?;
+            .change_cluster("", JOIN_WITHIN, |cluster| join::announced(cluster, &request))
+            .await
+            .map_err(errors::not_changed)?;
         Ok(Response::new(wire::AnnounceResponse {}))
     }
 
@@ -319,8 +323,9 @@ impl PeerApi {
             return Err(Status::invalid_argument("another node is at its address"));
         }
         level::admit(NEWEST_LEVEL, request.level).map_err(Status::failed_precondition)?;
-        let recorded = level::mark_folder(membership, request.level).await;
-        recorded.map_err(|error| Status::unavailable(error.to_string()))?;
+        level::mark_folder(membership, request.level)
+            .await
+            .map_err(|error| Status::unavailable(error.to_string()))?;
         Ok(Response::new(wire::MarkFolderResponse {}))
     }
 
@@ -332,8 +337,10 @@ impl PeerApi {
             .map_err(|error| Status::invalid_argument(error.to_string()))?;
         let until = Instant::now() + crate::limits::DEADLINE;
         let catalog = &self.membership.catalog;
-        let granted = catalog.reserve_entry(reservation, until).await;
-        let granted = granted.map_err(|error| Status::unavailable(error.to_string()))?;
+        let granted = catalog
+            .reserve_entry(reservation, until)
+            .await
+            .map_err(|error| Status::unavailable(error.to_string()))?;
         Ok(Response::new(wire::ReserveEntryResponse { granted }))
     }
 
@@ -350,10 +357,11 @@ impl PeerApi {
             let until = now + std::time::Duration::from_millis(wanted.within_ms.into());
             waiting.push(catalog.reserve_entry(reservation, until));
         }
-        let results = futures::future::join_all(waiting).await.into_iter();
-        let results = results.map(|result| wire::ReservedEntry {
-            granted: matches!(result, Ok(true)),
-            error: result.err().map(|e| e.to_string()).unwrap_or_default(),
+        let results = futures::future::join_all(waiting).await.into_iter().map(|result| {
+            wire::ReservedEntry {
+                granted: matches!(result, Ok(true)),
+                error: result.err().map(|e| e.to_string()).unwrap_or_default(),
+            }
         });
         Ok(Response::new(wire::ReserveEntriesResponse { results: results.collect() }))
     }
@@ -362,8 +370,10 @@ impl PeerApi {
         &self,
         request: Request<stored::UsageReport>,
     ) -> Answered<stored::UsageReport> {
-        let usage = crate::workspaces::exchange::store(&self.membership, request.into_inner());
-        usage.await.map(Response::new).map_err(Status::unavailable)
+        crate::workspaces::exchange::store(&self.membership, request.into_inner())
+            .await
+            .map(Response::new)
+            .map_err(Status::unavailable)
     }
 
     async fn seen_signals(

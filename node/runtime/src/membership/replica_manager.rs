@@ -94,8 +94,7 @@ fn is_wanted(cluster: &ClusterState, layout: &Layout, shard: u16, me: NodeId) ->
         || cluster.changing().is_some_and(|change| {
             let number = u32::from(shard);
             // If the previous layout did not name this node either, the change does not involve it.
-            let before = change.before.as_ref();
-            let before = before.and_then(|l| l.shards.get(usize::from(shard)));
+            let before = change.before.as_ref().and_then(|l| l.shards.get(usize::from(shard)));
             change.shards.contains(&number)
                 && !change.moved.contains(&number)
                 && before.is_none_or(|shard| shard.voters.contains(&me))
@@ -211,8 +210,9 @@ impl ReplicaManager {
 
     /// The catalog may be out of date, so this includes the nodes that have introduced themselves.
     fn other_nodes(&self, cluster: &ClusterState) -> BTreeSet<NodeId> {
-        let listed = cluster.present().map(|node| node.id);
-        listed
+        cluster
+            .present()
+            .map(|node| node.id)
             .chain(self.transport.addresses().into_keys())
             .filter(|node| *node != self.me)
             .collect()
@@ -299,8 +299,7 @@ impl ReplicaManager {
     /// Finishes a removal. A replica that is wanted again and still intact is only closed.
     async fn end_leaving(&self, id: GroupId, number: u16, wanted: bool) -> Result<(), NodeError> {
         if wanted && !self.host.half_forgotten().contains(&id) {
-            let closed = self.host.close_group(id).await;
-            closed.map_err(|e| NodeError::other(&e))?;
+            self.host.close_group(id).await.map_err(|e| NodeError::other(&e))?;
         } else {
             self.forget(id, number).await?;
         }
@@ -325,8 +324,8 @@ impl ReplicaManager {
         let channel = self.transport.channel(owner).map_err(|e| e.to_string())?;
         let request = wire::MembersRequest { shard: number.into() };
         let mut client = NodesClient::new(channel);
-        let asked = tokio::time::timeout(ASK_WITHIN, client.members(request)).await;
-        let members = asked
+        let members = tokio::time::timeout(ASK_WITHIN, client.members(request))
+            .await
             .map_err(|_| format!("node {owner} is not responding"))?
             .map_err(|e| format!("node {owner}: {}", e.message()))?
             .into_inner();
@@ -347,11 +346,11 @@ impl ReplicaManager {
         // Write the marker first, so that after a crash the partial replica is not opened and its removal resumes.
         self.host.mark_forgotten(id).await.map_err(|e| other(&e))?;
         let history = self.history.clone();
-        let forgotten = tokio::task::spawn_blocking(move || history.forget_shard(number));
-        let forgotten = forgotten.await.map_err(|e| other(&e))?;
-        forgotten.map_err(NodeError::History)?;
-        let forgotten = self.host.forget_group(id).await;
-        forgotten.map_err(|e| other(&e))
+        tokio::task::spawn_blocking(move || history.forget_shard(number))
+            .await
+            .map_err(|e| other(&e))?
+            .map_err(NodeError::History)?;
+        self.host.forget_group(id).await.map_err(|e| other(&e))
     }
 
     /// Opens this node's replica of one shard: its checkpoint is read and its log replayed.
@@ -364,8 +363,7 @@ impl ReplicaManager {
         let group = if layout.version() == 1 {
             self.host.open_group(id, machine.clone(), voters).await
         } else {
-            let rank = voters.iter().position(|voter| *voter == self.me);
-            let rank = rank.unwrap_or(voters.len());
+            let rank = voters.iter().position(|voter| *voter == self.me).unwrap_or(voters.len());
             self.host.join_group(id, machine.clone(), rank).await
         };
         let group = group.map_err(NodeError::Open)?;

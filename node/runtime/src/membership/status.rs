@@ -173,8 +173,10 @@ pub fn of(membership: &ClusterContext) -> v1::ClusterStatus {
             replicas_differ: membership.topology.divergence.differs(number.into()),
         }
     });
-    let mut reports = heard.values().filter_map(|heard| heard.status.as_ref());
-    let all_upgraded = reports.all(|status| status.events >= NEWEST_LEVEL);
+    let all_upgraded = heard
+        .values()
+        .filter_map(|heard| heard.status.as_ref())
+        .all(|status| status.events >= NEWEST_LEVEL);
     v1::ClusterStatus {
         feature_level: mine.cluster_level,
         upgrade_pending: mine.cluster_level < NEWEST_LEVEL && all_upgraded,

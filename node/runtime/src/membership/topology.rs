@@ -105,9 +105,11 @@ impl Topology {
         let voters =
             cluster.layout.as_ref().and_then(|layout| layout.shards.get(usize::from(shard)));
         let heard = self.heard.lock();
-        let voters = voters.into_iter().flat_map(|shard| shard.voters.iter().copied());
-        let mut away: Vec<NodeId> =
-            voters.filter(|node| heard.get(node).is_some_and(|h| h.why.is_some())).collect();
+        let mut away: Vec<NodeId> = voters
+            .into_iter()
+            .flat_map(|shard| shard.voters.iter().copied())
+            .filter(|node| heard.get(node).is_some_and(|h| h.why.is_some()))
+            .collect();
         away.sort_unstable();
         away
     }
@@ -115,18 +117,16 @@ impl Topology {
     /// Whether a node accepts forwarded calls on its peer port. One that has not responded yet is assumed to.
     pub fn takes_calls(&self, node: NodeId) -> bool {
         let heard = self.heard.lock();
-        let status = heard.get(&node).and_then(|h| h.status.as_ref());
-        status.is_none_or(|s| s.takes_calls)
+        heard.get(&node).and_then(|h| h.status.as_ref()).is_none_or(|s| s.takes_calls)
     }
 
     /// The nodes that are too old to store drafts, version notes and tests. One that has not responded yet is assumed to be
     /// current.
     pub fn without_drafts(&self) -> Vec<NodeId> {
         let heard = self.heard.lock();
-        let earlier = heard.iter().filter(|(_, heard)| {
-            let status = heard.status.as_ref();
-            status.is_some_and(|s| !s.knows_drafts)
-        });
+        let earlier = heard
+            .iter()
+            .filter(|(_, heard)| heard.status.as_ref().is_some_and(|s| !s.knows_drafts));
         earlier.map(|(node, _)| *node).collect()
     }
 
@@ -161,8 +161,9 @@ impl Topology {
     /// The highest term in which a node claims to own a group, and that node.
     fn claim(&self, group: GroupId) -> Option<(u64, NodeId)> {
         let heard = self.heard.lock();
-        let claims = heard.iter().filter(|(_, h)| h.why.is_none());
-        claims
+        heard
+            .iter()
+            .filter(|(_, h)| h.why.is_none())
             .filter_map(|(node, heard)| {
                 let groups = &heard.status.as_ref()?.groups;
                 let claim = groups.iter().find(|g| g.group == group.0 && g.role == "owner")?;

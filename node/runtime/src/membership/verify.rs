@@ -46,8 +46,11 @@ async fn begin(membership: &ClusterContext, shard: u16) -> Result<(u64, BTreeSet
         own_groups::propose_verify(membership, shard.into()).await
     } else {
         let request = wire::ProposeVerifyRequest { shard: shard.into() };
-        let answer = client(membership, owner)?.propose_verify(request).await;
-        answer.map_err(|e| e.message().to_owned())?.into_inner()
+        client(membership, owner)?
+            .propose_verify(request)
+            .await
+            .map_err(|e| e.message().to_owned())?
+            .into_inner()
     };
     if answer.not_owner {
         return Err(format!("{} no longer owns it", membership.node_label(owner)));
@@ -57,8 +60,9 @@ async fn begin(membership: &ClusterContext, shard: u16) -> Result<(u64, BTreeSet
     }
     let id = own_groups::group_of(shard).0;
     let groups = executor::groups_of(membership, owner).await?;
-    let group = groups.into_iter().find(|g| g.group == id);
-    let group = group
+    let group = groups
+        .into_iter()
+        .find(|g| g.group == id)
         .ok_or_else(|| format!("{} no longer has a replica of it", membership.node_label(owner)))?;
     Ok((answer.index, group.voters.into_iter().chain(group.learners).collect()))
 }

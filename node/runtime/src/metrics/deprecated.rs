@@ -119,8 +119,8 @@ mod tests {
         scrape.add(&[("workspace", "w"), ("webhook", "c\"rm")], &[done, breaker]);
         let old = derive(&scrape);
         let families: Vec<_> = scrape.0.into_values().chain(old.0.into_values()).collect();
-        let text = prometheus::TextEncoder::new().encode_to_string(&families);
-        let text = text.expect("valid families");
+        let text =
+            prometheus::TextEncoder::new().encode_to_string(&families).expect("valid families");
         for line in [
             "# TYPE sojourn_webhook_attempts_done_total counter",
             r#"sojourn_webhook_attempts_done_total{webhook="c\"rm",workspace="w"} 7"#,

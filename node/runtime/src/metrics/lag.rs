@@ -13,8 +13,11 @@ pub fn collect(scrape: &mut Scrape, api: &ApiContext, fired: &mut Lateness) {
     let now = clock::wall();
     let age = |since: Time| now.0.saturating_sub(since.0).max(0) as f64 / 1e6;
     let mut first_due = now;
-    let kinds = ActionKind::ALL.iter().filter(|kind| !kind.goes_to(Destination::Person));
-    let mut queued: BTreeMap<ActionKind, Time> = kinds.map(|kind| (*kind, now)).collect();
+    let mut queued: BTreeMap<ActionKind, Time> = ActionKind::ALL
+        .iter()
+        .filter(|kind| !kind.goes_to(Destination::Person))
+        .map(|kind| (*kind, now))
+        .collect();
     for shard in api.shards.all() {
         let is_owned = *shard.open().borrow();
         let mut lag = shard.context.lag.lock();

@@ -46,8 +46,10 @@ fn cgroup_limit(memberships: &str, mount: &Path) -> Option<u64> {
             _ => return None,
         };
         let groups = Path::new(group).ancestors();
-        let texts = groups.map(|group| read(mount.join(controllers).join(group).join(file)));
-        texts.filter_map(|text| text.trim().parse::<u64>().ok()).min()
+        groups
+            .map(|group| read(mount.join(controllers).join(group).join(file)))
+            .filter_map(|text| text.trim().parse::<u64>().ok())
+            .min()
     });
     limits.min()
 }

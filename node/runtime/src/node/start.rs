@@ -170,8 +170,10 @@ async fn run_phases(
     let compare = timekeeper.run(replicas.membership.clone());
     startup.jobs.spawn(Job::essential("clock_comparison", compare));
     let closing = CancellationToken::new();
-    let own_address = admin_socket.as_ref().and_then(AdminSocket::server);
-    let own_address = own_address.unwrap_or_else(|| format!("http://{}", grpc.address()));
+    let own_address = admin_socket
+        .as_ref()
+        .and_then(AdminSocket::server)
+        .unwrap_or_else(|| format!("http://{}", grpc.address()));
     let mut registry = startup.build_api(&replicas.membership, intake, &closing, own_address)?;
     let api = registry.api.clone();
     crate::register::register(&mut registry);
@@ -183,8 +185,7 @@ async fn run_phases(
     let grpc_ports = GrpcPorts::new(&grpc, admin_socket.as_ref())?;
     let unwanted = startup.start_jobs(&storage, replicas, &mut registry, seeds).await?;
 
-    let cleared = damage::clear(&config.data.dir);
-    cleared.map_err(|error| startup.folder.not_written(&error))?;
+    damage::clear(&config.data.dir).map_err(|error| startup.folder.not_written(&error))?;
 
     let own_pages = own_pages(config, &startup.listeners);
     public_pages.set(http::public_routes(&registry, own_pages.clone()));
@@ -320,8 +321,7 @@ impl<'a> Startup<'a> {
         catalog.level().raise(folder.level.reached());
         // A restore does not leave a `peers` file either.
         if storage.ran_without_peers_file && catalog.state().cluster.restored.is_none() {
-            let noted = folder.level.note_predates_levels();
-            noted.map_err(|error| folder.not_written(&error))?;
+            folder.level.note_predates_levels().map_err(|error| folder.not_written(&error))?;
         }
         search.know(catalog.clone()).await?;
         crate::access::first_start::apply(&catalog, config, folder.node).await?;
@@ -364,8 +364,7 @@ impl<'a> Startup<'a> {
         let (queue, handed) = ForwardQueue::new(shards.clone(), disk_full.clone());
         let link_url = config.has_email_links().then(|| me.public_url(config));
         let router = SignalRouter::new(&queue, catalog.clone());
-        let relay = config.email.relay(link_url.as_deref());
-        let relay = relay.map_err(NodeError::Other)?;
+        let relay = config.email.relay(link_url.as_deref()).map_err(NodeError::Other)?;
         let email = config.email.relay_config(link_url.as_deref());
         let relays = sojourn_engine::actions::email::Relays::new(catalog.clone(), email, relay);
         let actions = Arc::new(ActionContext {

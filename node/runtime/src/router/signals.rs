@@ -220,8 +220,8 @@ impl SignalRouter {
     /// Releases a signal of this size. Takes the lane's next signal, or all of them if they must go back to their senders so as not to overtake.
     fn advance(&self, lane: u64, bytes: usize, return_all: bool) -> (Option<Job>, VecDeque<Job>) {
         let mut lanes = self.lanes.lock();
-        let waiting = lanes.waiting.get_mut(&lane).filter(|_| !return_all);
-        let next = waiting.and_then(VecDeque::pop_front);
+        let next =
+            lanes.waiting.get_mut(&lane).filter(|_| !return_all).and_then(VecDeque::pop_front);
         let returned = match next {
             Some(_) => VecDeque::new(),
             None => lanes.waiting.remove(&lane).unwrap_or_default(),

@@ -17,8 +17,10 @@ type Object = BTreeMap<String, Value>;
 /// A hash of a signal's names and kinds of values. It runs for every signal, so it does not allocate.
 pub(super) fn shape(space: &str, signal: &Signal) -> u64 {
     let names = signal.identifiers.iter().map(|i| i.name.as_str());
-    let names = [space, &signal.kind, &signal.source].into_iter().chain(names);
-    let hash = names.fold(0, |hash, name| xxh3_64_with_seed(name.as_bytes(), hash));
+    let hash = [space, &signal.kind, &signal.source]
+        .into_iter()
+        .chain(names)
+        .fold(0, |hash, name| xxh3_64_with_seed(name.as_bytes(), hash));
     let hash = object_shape(&signal.data, DEPTH, hash);
     object_shape(&signal.attributes, DEPTH, hash)
 }

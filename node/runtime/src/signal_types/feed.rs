@@ -127,10 +127,13 @@ impl Feed {
         let (items, first, next) = {
             let ring = self.0.lock();
             let first = ring.next - ring.items.len() as u64;
-            let read = from.filter(|from| *from <= ring.next);
-            let read = read.map_or(0, |from| from.saturating_sub(first));
-            let unread = ring.items.iter().skip(read as usize);
-            let items = unread.filter(|item| *item.workspace == request.workspace);
+            let read =
+                from.filter(|from| *from <= ring.next).map_or(0, |from| from.saturating_sub(first));
+            let items = ring
+                .items
+                .iter()
+                .skip(read as usize)
+                .filter(|item| *item.workspace == request.workspace);
             (items.cloned().collect::<Vec<_>>(), first, ring.next)
         };
         let kind = request.r#type.to_lowercase();
@@ -140,8 +143,11 @@ impl Feed {
             signal.r#type.to_lowercase().contains(&kind)
                 && values.any(|value| value.contains(&customer))
         };
-        let newest_first = items.into_iter().rev().filter_map(Item::decode);
-        let mut matching = newest_first.filter(|item| item.signal.as_ref().is_some_and(is_wanted));
+        let mut matching = items
+            .into_iter()
+            .rev()
+            .filter_map(Item::decode)
+            .filter(|item| item.signal.as_ref().is_some_and(is_wanted));
         let mut signals: Vec<_> = matching.by_ref().take(request.limit as usize).collect();
         signals.reverse();
         v1::ListRecentSignalsResponse {

@@ -69,8 +69,12 @@ impl Store {
 
     /// The types of which a signal has been discarded, and when that last happened.
     pub fn discarded(&self, space: &str) -> Vec<(String, i64)> {
-        let types = self.workspaces.get(space).into_iter().flat_map(|w| &w.types);
-        types.filter_map(|(kind, entry)| Some((kind.clone(), entry.seen.last_discarded?))).collect()
+        self.workspaces
+            .get(space)
+            .into_iter()
+            .flat_map(|w| &w.types)
+            .filter_map(|(kind, entry)| Some((kind.clone(), entry.seen.last_discarded?)))
+            .collect()
     }
 
     pub fn merge(&mut self, other: stored::SeenSignals) {
@@ -186,8 +190,10 @@ impl Store {
         // A later revision is from an earlier process whose clock was ahead.
         let since = if since > self.revision { 0 } else { since };
         let workspaces = self.workspaces.iter().filter_map(|(name, workspace)| {
-            let changed = workspace.types.values().filter(|e| e.revision > since);
-            let types: Vec<_> = changed
+            let types: Vec<_> = workspace
+                .types
+                .values()
+                .filter(|e| e.revision > since)
                 .map(|entry| stored::SeenType {
                     seen: Some(entry.seen.clone()),
                     overflowed_at: entry.overflowed_at,
@@ -207,11 +213,14 @@ impl Store {
             return v1::ListSignalTypesResponse::default();
         };
         let is_recent = |at: i64| at > now - INCOMPLETE_FOR;
-        let types = workspace.types.values().map(|entry| v1::SignalType {
-            incomplete: is_recent(entry.overflowed_at),
-            ..entry.seen.clone()
-        });
-        let types: Vec<_> = types.collect();
+        let types: Vec<_> = workspace
+            .types
+            .values()
+            .map(|entry| v1::SignalType {
+                incomplete: is_recent(entry.overflowed_at),
+                ..entry.seen.clone()
+            })
+            .collect();
         v1::ListSignalTypesResponse {
             identifiers: newest(types.iter().flat_map(|seen| &seen.identifiers)),
             attributes: newest(types.iter().flat_map(|seen| &seen.attributes)),

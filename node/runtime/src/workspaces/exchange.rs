@@ -41,8 +41,7 @@ pub async fn flush(cluster: &ClusterContext) {
 
 fn is_metered(cluster: &ClusterContext) -> bool {
     let view = cluster.catalog.newest();
-    let mut allowances = view.workspaces.values().flat_map(|w| &w.allowance);
-    allowances.any(|allowance| allowance.is_metered())
+    view.workspaces.values().flat_map(|w| &w.allowance).any(|allowance| allowance.is_metered())
 }
 
 /// After a failure the node keeps counting on its own, and its next report includes everything.
@@ -65,11 +64,10 @@ async fn send(cluster: &ClusterContext, report: UsageReport) -> Result<UsageRepo
         return store(cluster, report).await;
     }
     let owner = cluster.catalog_owner().ok_or("the catalog has no owner")?;
-    let channel = cluster.transport.channel(owner);
-    let channel = channel.map_err(|error| error.to_string())?;
+    let channel = cluster.transport.channel(owner).map_err(|error| error.to_string())?;
     let mut peer = NodesClient::new(channel).max_decoding_message_size(limits::ANSWER_BYTES);
-    let response = peer.exchange_usage(report).await;
-    let response = response.map_err(|status| status.message().to_owned())?;
+    let response =
+        peer.exchange_usage(report).await.map_err(|status| status.message().to_owned())?;
     Ok(response.into_inner())
 }
 
@@ -82,7 +80,10 @@ pub(crate) async fn store(
     report: UsageReport,
 ) -> Result<UsageReport, String> {
     let change = (!report.workspaces.is_empty()).then_some(Change::QuotaUsage(report));
-    let stored = cluster.catalog.change_unviewed("", INTERVAL, |_| Ok(change));
-    stored.await.map_err(|error| error.to_string())?;
+    cluster
+        .catalog
+        .change_unviewed("", INTERVAL, |_| Ok(change))
+        .await
+        .map_err(|error| error.to_string())?;
     Ok(cluster.catalog.state().workspaces.usage())
 }

@@ -28,12 +28,13 @@ pub(crate) fn people(access: &AccessState, workspace: &str) -> u64 {
 /// The use of each quota, as far as this node knows.
 pub fn of(state: &CatalogState, view: &View, workspace: &str, now: Time) -> Vec<v1::QuotaUsage> {
     let quotas = quotas(state, workspace);
-    let allowance = view.workspace(workspace).and_then(|w| w.allowance.as_ref());
-    let allowance = allowance.filter(|_| view.meters.is_synced());
-    let daily = allowance.filter(|a| a.has_daily_quota());
-    let daily = daily.map(|a| a.used(now));
-    let rate = allowance.filter(|_| quotas.signals_per_second > 0);
-    let rate = rate.map(|a| a.used(now).signals_per_second);
+    let allowance = view
+        .workspace(workspace)
+        .and_then(|w| w.allowance.as_ref())
+        .filter(|_| view.meters.is_synced());
+    let daily = allowance.filter(|a| a.has_daily_quota()).map(|a| a.used(now));
+    let rate =
+        allowance.filter(|_| quotas.signals_per_second > 0).map(|a| a.used(now).signals_per_second);
     let each = [
         ("moves_per_day", quotas.moves_per_day, daily.map(|u| u.moves)),
         ("actions_per_day", quotas.actions_per_day, daily.map(|u| u.actions)),

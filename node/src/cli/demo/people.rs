@@ -51,14 +51,14 @@ pub(super) fn is_german(number: usize) -> bool {
 /// Whether an address belongs to a sample customer, rather than to one that the user added.
 pub(super) fn is_sample(email: &str) -> bool {
     let listed = |names: &str, name| names.split(' ').any(|n| n.eq_ignore_ascii_case(name));
-    let parts = email
+    email
         .split_once('@')
-        .and_then(|(mailbox, domain)| Some((mailbox.split_once('.')?, domain)));
-    parts.is_some_and(|((first, last), domain)| {
-        listed(FIRST_NAMES, first)
-            && listed(LAST_NAMES, last.trim_end_matches(char::is_numeric))
-            && DOMAINS.contains(&domain)
-    })
+        .and_then(|(mailbox, domain)| Some((mailbox.split_once('.')?, domain)))
+        .is_some_and(|((first, last), domain)| {
+            listed(FIRST_NAMES, first)
+                && listed(LAST_NAMES, last.trim_end_matches(char::is_numeric))
+                && DOMAINS.contains(&domain)
+        })
 }
 
 #[cfg(test)]

@@ -76,8 +76,10 @@ const TOPICS: [(&str, &str); 2] = [("abandoned_cart", "offers"), ("webinar", "we
 
 /// Saves every definition.
 pub(super) async fn install(client: &Client) -> Result<(), Error> {
-    let files = [SETTINGS, OWN_FILES, LAYOUTS, EXAMPLES].concat().into_iter();
-    let files = files.map(|(path, text)| (path.to_owned(), with_topic(text)));
+    let files = [SETTINGS, OWN_FILES, LAYOUTS, EXAMPLES]
+        .concat()
+        .into_iter()
+        .map(|(path, text)| (path.to_owned(), with_topic(text)));
     sojourn_cli::apply_files(client, files.collect(), ACTOR, "Sample data").await
 }
 

@@ -173,8 +173,11 @@ fn inspect_stores(dir: &Path) -> (Checkpoints, History) {
     }
 
     if checkpoints.damage.is_none() && checkpoints.unchecked.is_none() {
-        let known = history.up_to.keys().map(|n| GroupId::of_shard(ShardId(*n)));
-        let missing = known.filter(|group| !checkpoints.covered.contains_key(&group.0));
+        let missing = history
+            .up_to
+            .keys()
+            .map(|n| GroupId::of_shard(ShardId(*n)))
+            .filter(|group| !checkpoints.covered.contains_key(&group.0));
         checkpoints.missing = missing.map(|group| group.to_string()).collect();
     }
     (checkpoints, history)

@@ -69,8 +69,11 @@ async fn ask_known_peers(
     findings: &Findings,
 ) -> Option<Vec<String>> {
     let mut client = IdentityClient::new(dialer.channel_to(address).ok()?);
-    let asked = tokio::time::timeout(ANSWER_WITHIN, client.introduce(Introduction::default()));
-    let peer = asked.await.ok()?.ok()?.into_inner();
+    let peer = tokio::time::timeout(ANSWER_WITHIN, client.introduce(Introduction::default()))
+        .await
+        .ok()?
+        .ok()?
+        .into_inner();
     if peer.cluster != findings.cluster {
         return None;
     }
@@ -124,8 +127,9 @@ fn assess(answers: Vec<(String, Result<StatusResponse, String>)>, damaged_node: 
     };
     let is_whole_owner =
         |group: &&GroupStatus| group.role == "owner" && group.history_whole && has_majority(group);
-    let intact_peers = peers.iter().filter(|peer| peer.history_damage.is_empty());
-    let owned: BTreeSet<GroupId> = intact_peers
+    let owned: BTreeSet<GroupId> = peers
+        .iter()
+        .filter(|peer| peer.history_damage.is_empty())
         .flat_map(|peer| peer.groups.iter().filter(is_whole_owner))
         .map(|group| GroupId(group.group))
         .collect();

@@ -71,8 +71,7 @@ impl Objects {
     pub fn choose(&mut self, name: Option<&str>) -> Result<(), ObjectTypeError> {
         let position = |same: &dyn Fn(&str) -> bool| {
             let mut found = (0..).zip(&self.types).filter(|(_, t)| same(&t.name));
-            let first = found.next().map(|(at, _)| at);
-            first.filter(|_| found.next().is_none())
+            found.next().map(|(at, _)| at).filter(|_| found.next().is_none())
         };
         let chosen = match name {
             None if self.types.is_empty() => return Err(ObjectTypeError::None),

@@ -42,8 +42,7 @@ pub(super) fn report(
         Histogram::Standard(true) => &STANDARD[..],
         Histogram::Bounds(bounds) => bounds,
     };
-    let starts = std::iter::once(0).chain(bounds.iter().copied().map(micros));
-    let starts: Vec<i64> = starts.collect();
+    let starts: Vec<i64> = std::iter::once(0).chain(bounds.iter().copied().map(micros)).collect();
     if bounds.len() > MAX_BOUNDS || !starts.is_sorted_by(|a, b| a < b) {
         return Err(ReportError::Invalid(format!(
             "funnel: `histogram` needs at most {MAX_BOUNDS} positive bounds, in ascending order"

@@ -273,11 +273,11 @@ impl Walker {
 
     /// The consecutive events, starting at this position, that match the steps. Any of several merged events may match.
     fn run(&self, case: &Case<'_>, from: usize) -> impl Iterator<Item = usize> {
-        let pairs = self.moves(case, from).zip(0..self.steps.len());
-        pairs.map_while(move |(first, step)| {
+        self.moves(case, from).zip(0..self.steps.len()).map_while(move |(first, step)| {
             let events = first..case.times.len();
-            let mut merged = events.take_while(|at| *at == first || self.is_merged(case, *at));
-            merged.find(|at| self.matches(case, step, *at))
+            events
+                .take_while(|at| *at == first || self.is_merged(case, *at))
+                .find(|at| self.matches(case, step, *at))
         })
     }
 

@@ -197,8 +197,11 @@ fn other_currencies(
     if has_word(query.measure.as_ref()?, expected) {
         return None;
     }
-    let fields = query.currency_fields().into_iter();
-    let columns: Vec<usize> = fields.filter_map(|field| log.variable(&field.key())).collect();
+    let columns: Vec<usize> = query
+        .currency_fields()
+        .into_iter()
+        .filter_map(|field| log.variable(&field.key()))
+        .collect();
     let texts: Vec<&str> = log.values().collect();
     let mut summed = Vec::new();
     let mut others = BTreeSet::<&str>::new();

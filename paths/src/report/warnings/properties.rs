@@ -14,9 +14,12 @@ pub(super) fn warnings(log: &Log, query: &Query) -> Vec<Warning> {
     // Each property, and whether the selection of cases depends on it.
     let reported = query.reported_properties();
     let mut used: BTreeMap<Property, bool> = reported.map(|name| (name, false)).collect();
-    let filtered = query.filter.iter().flat_map(Filter::parts);
-    let filtered = filtered.flat_map(Filter::properties);
-    let selecting = filtered.chain(query.where_.properties().cloned());
+    let selecting = query
+        .filter
+        .iter()
+        .flat_map(Filter::parts)
+        .flat_map(Filter::properties)
+        .chain(query.where_.properties().cloned());
     used.extend(selecting.map(|name| (name, true)));
 
     let reader = |property: &Property| Reader::new(log, property, Counts::Events);
@@ -37,9 +40,11 @@ pub(super) fn warnings(log: &Log, query: &Query) -> Vec<Warning> {
     let found = used.iter().enumerate().filter_map(|(at, (property, in_filter))| {
         let name = property.key();
         if has_newest[at] || carriers[at].contains(&true) {
-            let mut reads = expected.iter().filter(|one| one.property == property);
-            let message = reads.find_map(|one| one.problem(log, &carriers[at]));
-            let message = message.filter(|_| readers[at].is_per_event())?;
+            let message = expected
+                .iter()
+                .filter(|one| one.property == property)
+                .find_map(|one| one.problem(log, &carriers[at]))
+                .filter(|_| readers[at].is_per_event())?;
             return Some(Warning::new("missing_property", message).about(&name, *in_filter));
         }
         let message = match (property, readers[at]) {
@@ -73,11 +78,11 @@ impl Expected<'_> {
     /// `carries` says whether each activity ever has the property.
     fn problem(&self, log: &Log, carries: &[bool]) -> Option<String> {
         let Expected { property, event, .. } = self;
-        let read = (0..)
+        let (having, lacking): (Vec<u32>, Vec<u32>) = (0..)
             .zip(&self.activities)
-            .filter(|(at, is_read)| **is_read && ![log.start(), log.end()].contains(at));
-        let (having, lacking): (Vec<u32>, Vec<u32>) =
-            read.map(|(at, _)| at).partition(|at| carries[*at as usize]);
+            .filter(|(at, is_read)| **is_read && ![log.start(), log.end()].contains(at))
+            .map(|(at, _)| at)
+            .partition(|at| carries[*at as usize]);
         let lacking = log.name(*lacking.first()?);
         let hint = if is_of_event(property) {
             "to carry it over from an earlier event, use a variable"

@@ -74,8 +74,8 @@ async fn round(args: &Args, workspace: &Workspace) -> Result<Figures> {
 async fn sustain(args: &Args, server: &Server, figures: &mut Figures) -> Result<()> {
     let before = cpu(server.process())?;
     let start = Instant::now();
-    let traffic = company::traffic(args.customers);
-    let traffic = traffic.take_while(|_| start.elapsed().as_secs() < args.sustain);
+    let traffic =
+        company::traffic(args.customers).take_while(|_| start.elapsed().as_secs() < args.sustain);
     let counts = send(server, traffic).await?;
     let total: f64 = counts.iter().sum();
     let rate = total / start.elapsed().as_secs_f64();

@@ -230,8 +230,9 @@ async fn due_together(server: &Server, members: u64, page: &mut Page) -> Result<
     let when = format!("customer.group == 0 && now > timestamp(\"{at:.3}\")");
     put(&client, "later", &when).await?;
     let calm = tokio::time::Instant::from_std(due) - CALM;
-    let computed = timeout_at(calm, until_members(&client, "later", 0));
-    computed.await.context("the sweep was not done in time")??;
+    timeout_at(calm, until_members(&client, "later", 0))
+        .await
+        .context("the sweep was not done in time")??;
     sleep_until(calm).await;
     let what = format!("{members} memberships change at one moment");
     let work = async || until_members(&client, "later", members).await;

@@ -61,8 +61,7 @@ impl Subject {
 
     /// The total CPU time of the running nodes, in seconds.
     pub fn cpu(&self) -> Result<f64> {
-        let nodes = self.cluster.running().into_iter();
-        nodes.map(|n| cpu(self.cluster.node(n).process())).sum()
+        self.cluster.running().into_iter().map(|n| cpu(self.cluster.node(n).process())).sum()
     }
 
     /// Waits until each node uses less than a tenth of a core, for at most ten seconds.

@@ -25,8 +25,10 @@ pub(super) fn peak(server: &Server) -> Result<f64> {
 fn bytes(server: &Server, field: &str) -> Result<f64> {
     let process = server.process().context("the server is not running")?;
     let status = std::fs::read_to_string(format!("/proc/{process}/status"))?;
-    let line = status.lines().find_map(|l| l.strip_prefix(field));
-    let line = line.with_context(|| format!("the status of the process lacks {field}"))?;
+    let line = status
+        .lines()
+        .find_map(|l| l.strip_prefix(field))
+        .with_context(|| format!("the status of the process lacks {field}"))?;
     let kib: f64 = line.trim().trim_end_matches("kB").trim().parse()?;
     Ok(kib * 1024.0)
 }

@@ -90,8 +90,11 @@ pub(super) async fn links(args: &Args, page: &mut Page) -> Result<()> {
     let [other @ .., (_, plain), (_, key), (_, link), (_, token)] = measured.as_slice() else {
         bail!("a configuration is missing");
     };
-    let builds = [plain].into_iter().chain(other.iter().map(|(_, costs)| costs));
-    let costs: Vec<f64> = builds.map(|costs| median(costs.iter().copied())).collect();
+    let costs: Vec<f64> = [plain]
+        .into_iter()
+        .chain(other.iter().map(|(_, costs)| costs))
+        .map(|costs| median(costs.iter().copied()))
+        .collect();
     let what = "Unary, without linking or a token: µs of CPU per signal";
     page.row(what, &costs, Target::None)?;
     for (what, costs, target) in [

@@ -45,14 +45,17 @@ fn revision_at(catalog: &Catalog, position: u64, name: &str) -> Option<(u64, Con
     let view = catalog.view(position)?;
     let saved = view.workspace(WORKSPACE)?.audiences.get(name)?;
     let definition = DEFINITIONS.iter().find(|d| d.name == name)?;
-    let mut conditions = definition.conditions.iter();
-    let condition = conditions.find(|c| c.to_string() == saved.audience.when.source)?;
+    let condition =
+        definition.conditions.iter().find(|c| c.to_string() == saved.audience.when.source)?;
     Some((saved.revision, *condition))
 }
 
 fn entry(decision: &Decision, catalog: &Catalog) -> Option<Entry> {
-    let mut events = decision.parts.iter().flat_map(|part| &part.events);
-    let started = events.any(|event| matches!(event.what, EventKind::Started { .. }));
+    let started = decision
+        .parts
+        .iter()
+        .flat_map(|part| &part.events)
+        .any(|event| matches!(event.what, EventKind::Started { .. }));
     match &decision.cause {
         Cause::Signal(signal) if is_internal(&signal.r#type) => {
             let audience = notice_of(&signal.r#type);
@@ -95,8 +98,11 @@ fn wakes(decisions: &[Decision]) -> u64 {
 
 impl Simulation {
     fn shards_with_audiences(&self) -> Vec<Arc<Shard>> {
-        let groups = self.groups.iter().filter(|_| self.plan.audiences > 0);
-        groups.filter_map(|g| self.owned_shard(*g)).collect()
+        self.groups
+            .iter()
+            .filter(|_| self.plan.audiences > 0)
+            .filter_map(|g| self.owned_shard(*g))
+            .collect()
     }
 
     /// The current time, as a range that allows for clock skew and [`GRACE`].
@@ -157,8 +163,8 @@ impl Simulation {
                 for stored in read::records(&*shard, hash, 0)? {
                     decisions.push(Decision::decode(&stored.bytes)?);
                 }
-                let entries = decisions.iter().filter_map(|d| entry(d, catalog));
-                let entries: Vec<Entry> = entries.collect();
+                let entries: Vec<Entry> =
+                    decisions.iter().filter_map(|d| entry(d, catalog)).collect();
                 let raised = entries.iter().filter(|e| matches!(e, Entry::Raised(_)));
                 for (what, count) in [
                     ("notice or date", raised.count() as u64),

@@ -102,8 +102,9 @@ async fn every_change_leaves_an_audit_row_without_secrets_or_identifiers() -> Re
         all.iter().any(|row| row.operation == "People.Login" && row.outcome == "unauthenticated");
     ensure!(failed_login, "the failed login has no row");
 
-    let names = sojourn_proto::rpc::PATHS.iter();
-    let names = names.map(|path| path.replace("/sojourn.v1.", "").replace('/', "."));
+    let names = sojourn_proto::rpc::PATHS
+        .iter()
+        .map(|path| path.replace("/sojourn.v1.", "").replace('/', "."));
     let is_read = |name: &str| [".Get", ".List", ".Watch"].iter().any(|verb| name.contains(verb));
     let forgotten: Vec<_> = names
         .filter(|name| {
@@ -114,8 +115,12 @@ async fn every_change_leaves_an_audit_row_without_secrets_or_identifiers() -> Re
         .collect();
     ensure!(forgotten.is_empty(), "add {forgotten:?} to operations.txt");
 
-    let secrets = values.iter().filter(|(name, _)| name.starts_with("{secret"));
-    let secrets: Vec<&str> = secrets.map(|(_, value)| value.as_str()).chain([MARKER]).collect();
+    let secrets: Vec<&str> = values
+        .iter()
+        .filter(|(name, _)| name.starts_with("{secret"))
+        .map(|(_, value)| value.as_str())
+        .chain([MARKER])
+        .collect();
     for row in &all {
         let stored = sojourn_proto::audit::hashed_text(row);
         ensure!(!secrets.iter().any(|secret| stored.contains(secret)), "{row:#?}");

@@ -53,8 +53,7 @@ async fn merged_customers_stay_in_order_through_an_outage_and_a_failover() -> Re
     let events = sink.until("all", 4 * (CUSTOMERS + 1)).await?;
     let mut executions: BTreeMap<String, Vec<String>> = BTreeMap::new();
     for event in &events {
-        let own = executions.entry(event["execution"].to_string());
-        own.or_default().push(summary(event));
+        executions.entry(event["execution"].to_string()).or_default().push(summary(event));
     }
     ensure!(executions.len() == CUSTOMERS + 1, "{executions:#?}");
     ensure!(executions.values().all(|one| *one == WHOLE_ORDER));
@@ -133,8 +132,8 @@ async fn history_that_expired_undelivered_is_reported() -> Result<()> {
     let events = until("the new event", WHOLE, async || {
         let events = sink.all("all");
         Ok((!summaries(&events, "new").is_empty()).then_some(events))
-    });
-    let events = events.await?;
+    })
+    .await?;
     let first = events.first().context("an event")?;
     ensure!(first["type"] == "stream.gap", "{events:#?}");
     let refused = client.rewind_event_stream("all", Some(0), "test").await;

@@ -58,8 +58,8 @@ type Days = RangeInclusive<Date>;
 /// Sends sales just after and just before midnight, around 29 February and the change of the clocks on 31 March. The plan
 /// `old` ends with February 2024, and `new` starts in March.
 async fn sell(client: &Client) -> Result<Vec<Sale>> {
-    let days = date(2023, 2, 26).series(1.day()).take(6);
-    let days = days.chain(date(2024, 1, 28).series(1.day()).take(65));
+    let days =
+        date(2023, 2, 26).series(1.day()).take(6).chain(date(2024, 1, 28).series(1.day()).take(65));
     let mut sales = Vec::new();
     for (day, n) in days.zip(0..).filter(|(_, n)| n % 9 != 7) {
         for (n, hour, minute) in [(2 * n, 0, 10), (2 * n + 1, 23, 50)] {
@@ -108,8 +108,7 @@ fn check(
 ) {
     let rounded = |value: Option<f64>| value.map(|value| (value * 1e6).round());
     let found = |cell: &CardCell| -> Vec<_> {
-        let cells = std::iter::once(cell).chain(&cell.terms);
-        cells.map(|cell| rounded(cell.value)).collect()
+        std::iter::once(cell).chain(&cell.terms).map(|cell| rounded(cell.value)).collect()
     };
     let of = |days: &Days| net(sales.iter().filter(|s| days.contains(&s.day) && selects(s)));
     let now = of(current);
@@ -117,8 +116,8 @@ fn check(
     assert_eq!(found(cell), now.map(rounded), "{current:?}");
     let expected = then.map(|then| then.map(rounded).to_vec());
     assert_eq!(cell.previous.as_deref().map(found), expected, "{earlier:?}");
-    let both = now[0].zip(then.and_then(|then| then[0]));
-    let change = both.map(|(now, then)| (now - then) / then.abs());
+    let change =
+        now[0].zip(then.and_then(|then| then[0])).map(|(now, then)| (now - then) / then.abs());
     assert_eq!(rounded(cell.change), rounded(change), "{current:?}");
 }
 
@@ -129,8 +128,8 @@ fn check_days(
     (current, earlier): (&Days, Option<&Days>),
     counterpart: impl Fn(Date) -> Option<Date>,
 ) {
-    let days = current.start().series(1.day());
-    let days: Vec<Date> = days.take_while(|day| current.contains(day)).collect();
+    let days: Vec<Date> =
+        current.start().series(1.day()).take_while(|day| current.contains(day)).collect();
     assert_eq!(card.rows.len(), days.len() + 1, "{current:?}: {}", card.error);
     for (row, day) in card.rows.iter().zip(days.iter().copied()) {
         let heading = row.heading.clone().unwrap_or_default();
@@ -194,15 +193,19 @@ pub(super) async fn match_the_raw_events(shop: &Shop) -> Result<()> {
 
     // The first row has three days in March but four in February, and the last week has seven and four. Weeks of unequal length
     // are not compared.
-    let weeks = cards[9].rows.iter();
-    let is_compared: Vec<bool> = weeks.map(|row| row.cells[0].previous.is_some()).collect();
+    let is_compared: Vec<bool> =
+        cards[9].rows.iter().map(|row| row.cells[0].previous.is_some()).collect();
     assert_eq!(is_compared, [false, true, true, true, false, true]);
     says(&cards[9].warnings.concat(), "a different length")?;
 
     // A plan with sales in only one period has a row too.
     let table = &cards[2];
-    let plans = table.rows.iter().filter_map(|row| row.heading.as_ref());
-    let plans: Vec<&str> = plans.map(|heading| heading.label.as_str()).collect();
+    let plans: Vec<&str> = table
+        .rows
+        .iter()
+        .filter_map(|row| row.heading.as_ref())
+        .map(|heading| heading.label.as_str())
+        .collect();
     assert_eq!(plans, ["pro", "new", "old", "All"]);
     assert_eq!(table.columns.len(), 8);
     for (row, plan) in table.rows.iter().zip(plans) {
@@ -221,8 +224,10 @@ pub(super) async fn match_the_raw_events(shop: &Shop) -> Result<()> {
     let previous = cell.previous.as_deref().context("no previous value")?;
     assert_eq!((refunded.name.as_str(), &cell.records), ("refunded", &None));
     let customers = |days: &Days, plan: &str, is_refund: bool| {
-        let sales = sales.iter().filter(|sale| days.contains(&sale.day));
-        let sales = sales.filter(|sale| sale.plan == plan && sale.is_refund == is_refund);
+        let sales = sales
+            .iter()
+            .filter(|sale| days.contains(&sale.day))
+            .filter(|sale| sale.plan == plan && sale.is_refund == is_refund);
         BTreeSet::from_iter(sales.map(|sale| sale.who.as_str()))
     };
     for (cell, config, days) in
@@ -235,8 +240,10 @@ pub(super) async fn match_the_raw_events(shop: &Shop) -> Result<()> {
     // A funnel's previous value links to its records too. If that value is zero, there is a difference but no percentage change.
     let funnel = &cards[6];
     let first_step = |plan: &str| {
-        let mut rows = funnel.rows.iter();
-        let row = rows.find(|row| row.heading.as_ref().is_some_and(|one| one.label == plan));
+        let row = funnel
+            .rows
+            .iter()
+            .find(|row| row.heading.as_ref().is_some_and(|one| one.label == plan));
         row.map(|row| &row.cells[0]).context("a plan is missing")
     };
     let old = first_step("old")?;
@@ -331,8 +338,8 @@ async fn yesterday_is_cut_at_this_time(client: &Client) -> Result<()> {
     let cards = vec![card; 26];
     let text = json!({ "dashboard": "a", "period": "today", "time_zone": zone, "compare": "previous", "cards": cards });
     let cards = run(client, text.to_string()).await?;
-    let changes = cards.iter().flat_map(|card| &card.rows);
-    let changes: Vec<_> = changes.map(|row| row.cells[0].change).collect();
+    let changes: Vec<_> =
+        cards.iter().flat_map(|card| &card.rows).map(|row| row.cells[0].change).collect();
     assert_eq!(changes, [Some(0.5); 26]);
     Ok(())
 }

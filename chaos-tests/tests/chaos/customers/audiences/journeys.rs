@@ -32,8 +32,8 @@ async fn has_greeted(cli: &Cli, expected: u64) -> Result<()> {
     let found = until("the journey has started", WHOLE, async || {
         let found = count(cli, "--journey greeting").await?.as_u64();
         Ok(found.filter(|found| *found >= expected))
-    });
-    let found = found.await?;
+    })
+    .await?;
     ensure!(found == expected, "{found} executions, not {expected}");
     Ok(())
 }
@@ -112,8 +112,7 @@ async fn entries_beyond_per_day_are_refused_explained_and_raise_an_alert() -> Re
     has_greeted(&cli, 2).await?;
     ensure!(client.alerts(true).await?.is_empty());
     set_plan(&client, "cem", "pro").await?;
-    let alert = until("the alert", WHOLE, async || Ok(client.alerts(false).await?.pop()));
-    let alert = alert.await?;
+    let alert = until("the alert", WHOLE, async || Ok(client.alerts(false).await?.pop())).await?;
     ensure!(alert.kind() == wire::AlertKind::Ceiling, "{alert:?}");
     ensure!(alert.subject == "greeting" && alert.count == 2, "{alert:?}");
     let refusal = until("the refusal", WHOLE, async || {

@@ -42,8 +42,8 @@ async fn counts_and_sums_are_filled_from_earlier_signals() -> Result<()> {
     let record: Value = serde_json::from_str(export.lines().next().context("a line")?)?;
     ensure!(record["audiences"][0]["audience"] == "large", "{record}");
     let slots = &record["measures"]["sum(shop.order, 90d, signal.data.total)"];
-    let amounts = slots.as_array().into_iter().flatten();
-    let amounts: Vec<_> = amounts.map(|slot| slot["amount"].as_f64()).collect();
+    let amounts: Vec<_> =
+        slots.as_array().into_iter().flatten().map(|slot| slot["amount"].as_f64()).collect();
     ensure!(amounts == [Some(120.0), Some(101.0)], "{record}");
     Ok(())
 }

@@ -44,8 +44,8 @@ async fn a_shard_without_an_owner_neither_fires_nor_resolves_an_alert() -> Resul
     let status = until("the catalog has five voters", WHOLE, async || {
         let status = cluster.view().await?;
         Ok(Some(status).filter(|status| status.catalog_voters.len() == 5))
-    });
-    let status = status.await?;
+    })
+    .await?;
     let client = cluster.client()?;
     publish(&client, TRIAL).await?;
     let api = pager(&cluster.commands()).await?;
@@ -54,8 +54,12 @@ async fn a_shard_without_an_owner_neither_fires_nor_resolves_an_alert() -> Resul
 
     let owner = catalog_owner(&cluster).await?;
     let voters = &status.shards.first().context("a shard")?.voters;
-    let voters = voters.iter().filter_map(|id| cluster.place_of(*id).ok());
-    let lost: Vec<_> = voters.filter(|place| *place != owner).take(2).collect();
+    let lost: Vec<_> = voters
+        .iter()
+        .filter_map(|id| cluster.place_of(*id).ok())
+        .filter(|place| *place != owner)
+        .take(2)
+        .collect();
     for place in &lost {
         cluster.kill(*place)?;
     }

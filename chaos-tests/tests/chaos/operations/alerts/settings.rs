@@ -59,8 +59,8 @@ async fn a_recipient_can_be_an_operation_of_an_endpoint() -> Result<()> {
     let slack = MockApi::start(|request| {
         let is_known = request.body.contains("#ops");
         (200, json!({ "ok": is_known, "error": "channel_not_found" }))
-    });
-    let slack = slack.await?;
+    })
+    .await?;
     let bench = Bench::start().await?;
     let definition = include_str!("../../../../../formats/presets/slack/endpoint.yaml");
     let token = "--credential token=token";

@@ -72,8 +72,7 @@ impl Remarks {
     }
 
     fn to_json(&self) -> Value {
-        let rows = self.first.iter();
-        rows.map(|row| json!({ "file": row.file, "line": row.line, "key": row.key, "reason": row.error })).collect()
+        self.first.iter().map(|row| json!({ "file": row.file, "line": row.line, "key": row.key, "reason": row.error })).collect()
     }
 }
 

@@ -79,8 +79,7 @@ impl Report {
         if !response.receipt.is_empty() {
             parts.push(format!("receipt {}", response.receipt));
         }
-        let others = response.records.iter();
-        let others = others.filter(|one| one.key != row.customer);
+        let others = response.records.iter().filter(|one| one.key != row.customer);
         parts.extend(others.map(|one| {
             let verb = if one.covered { "covers" } else { "keeps" };
             format!("{verb} {}", records::describe(one))
@@ -149,8 +148,8 @@ pub(super) async fn erase(
     path: &Path,
     output: &mut Output,
 ) -> Result<(), CliError> {
-    let list = read(path, &args.list);
-    let list = list.map_err(|why| CliError::usage(format!("{}: {why}", path.display())))?;
+    let list = read(path, &args.list)
+        .map_err(|why| CliError::usage(format!("{}: {why}", path.display())))?;
     for note in &list.notes {
         output.talk(format_args!("note: {note}"));
     }
@@ -186,8 +185,8 @@ pub(super) async fn erase(
             unsettled += u64::from(report.needs_attention);
         }
     }
-    let each = totals.iter();
-    let each = each.map(|(word, rows)| format!("{}: {}", word.replace('_', " "), count(*rows)));
+    let each =
+        totals.iter().map(|(word, rows)| format!("{}: {}", word.replace('_', " "), count(*rows)));
     output.talk(each.collect::<Vec<_>>().join(", "));
     if totals.contains_key("erasing") {
         let text = "some erasures were recorded but have not finished, because a shard is slow or unavailable; they \

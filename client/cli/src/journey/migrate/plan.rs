@@ -61,9 +61,11 @@ fn timers(plan: &v1::PlanMigrationResponse) -> String {
             (timer.unscheduled, "waiting for a value"),
             (timer.dropped, "dropped"),
         ];
-        let fates = fates.into_iter().filter(|(number, _)| *number > 0);
-        let fates: Vec<String> =
-            fates.map(|(number, fate)| format!("{} {fate}", count(number))).collect();
+        let fates: Vec<String> = fates
+            .into_iter()
+            .filter(|(number, _)| *number > 0)
+            .map(|(number, fate)| format!("{} {fate}", count(number)))
+            .collect();
         let stage = Place::parse(&timer.place).stage.unwrap_or("-");
         table.row([stage.to_owned(), timer.description.clone(), fates.join(", ")]);
     }

@@ -351,8 +351,7 @@ fn halves() -> (View, String, String) {
         ..Default::default()
     });
     let of = |half: usize| {
-        let mut names = (0..).map(|n| format!("c{n}"));
-        let found = names.find(|name| {
+        let found = (0..).map(|n| format!("c{n}")).find(|name| {
             let place = topology::place("w", "id", name);
             place.is_some_and(|p| topology::slice(p, 2) == half)
         });

@@ -40,8 +40,7 @@ pub(super) fn open(cluster_key: &[u8], kind: LinkKind, token: &str) -> Option<Ve
     let given = BASE64.decode(signature).ok()?;
     let expected = keyed(cluster_key, &["mail", kind.word(), payload]);
     // Compare in constant time.
-    let pairs = given.iter().zip(&expected);
-    let differs = pairs.fold(0, |all, (a, b)| all | (a ^ b));
+    let differs = given.iter().zip(&expected).fold(0, |all, (a, b)| all | (a ^ b));
     if given.len() != SIGNATURE_BYTES || differs != 0 {
         return None;
     }

@@ -86,15 +86,20 @@ impl<'a> Sections<'a> {
     /// Parses a header line's value as a template. Error messages refer to the line as `name`.
     pub fn parse_line(&self, part: Part, name: &str, value: &str) -> Result<Template, SyntaxError> {
         Template::parse_as(value, self.syntax).map_err(|why| {
-            let mut lines = self.text.lines().map(header_line);
-            let line = lines.position(|line| line.is_some_and(|(_, found)| found == value));
+            let line = self
+                .text
+                .lines()
+                .map(header_line)
+                .position(|line| line.is_some_and(|(_, found)| found == value));
             SyntaxError::new(part, format!("{name} {}", why.message)).at_line(line.unwrap_or(0) + 1)
         })
     }
 
     pub fn colour(&self) -> Result<Option<Colour>, SyntaxError> {
-        let colour = self.get(Key::Colour).map(Colour::parse).transpose();
-        colour.map_err(|why| SyntaxError::new(Part::Colour, why))
+        self.get(Key::Colour)
+            .map(Colour::parse)
+            .transpose()
+            .map_err(|why| SyntaxError::new(Part::Colour, why))
     }
 
     /// Parses the body as a template, with `names` as extra variables. For errors, `part_of` maps a line number to the part

@@ -56,8 +56,7 @@ fn chinese_script(tag: &str) -> Option<&'static [&'static str]> {
 }
 
 fn script(tag: &str) -> Option<&str> {
-    let written = tag.split('-').nth(1).filter(|part| part.len() == 4);
-    written.or_else(|| Some(chinese_script(tag)?[0]))
+    tag.split('-').nth(1).filter(|part| part.len() == 4).or_else(|| Some(chinese_script(tag)?[0]))
 }
 
 /// Whether two tags are variants of one language, such as `fr-FR` and `fr-BE`. Tags with different scripts are not.

@@ -102,8 +102,9 @@ impl Layout {
                 let marked = whole.written();
                 let slot =
                     super::markers(&marked).find(|(_, written)| split_at_slot(written).is_some());
-                let halves = slot.and_then(|(marker, _)| marked.text.split_once(marker));
-                let (before, after) = halves.unwrap_or((marked.text.as_str(), ""));
+                let (before, after) = slot
+                    .and_then(|(marker, _)| marked.text.split_once(marker))
+                    .unwrap_or((marked.text.as_str(), ""));
                 [before, after].map(|half| render(&marked, half))
             }
         }

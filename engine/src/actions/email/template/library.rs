@@ -74,9 +74,10 @@ impl Library {
     /// The template's variant for `language`, or else its default. A name that already includes a language, such as
     /// `welcome.de`, always selects that variant.
     pub fn choose(&self, name: &str, language: Option<&str>) -> Option<&Arc<CatalogDraft>> {
-        let mut tags = language.into_iter().flat_map(candidates);
-        let variant =
-            tags.find_map(|tag| self.texts.get(&self.workspace, &format!("{name}.{tag}")));
+        let variant = language
+            .into_iter()
+            .flat_map(candidates)
+            .find_map(|tag| self.texts.get(&self.workspace, &format!("{name}.{tag}")));
         variant.or_else(|| self.get(name))
     }
 
@@ -126,9 +127,11 @@ impl Library {
     /// The syntax that `text` gets if it is saved as `name`. New text is Liquid. Text that equals a saved revision keeps that
     /// revision's syntax, so saving or restoring it does not change its meaning.
     pub fn syntax_for(&self, name: &str, text: &str) -> Syntax {
-        let saved = self.get(name).into_iter();
-        let mut revisions = saved.flat_map(|now| std::iter::once(&**now).chain(&now.earlier));
-        let same = revisions.find(|revision| revision.text == text);
+        let same = self
+            .get(name)
+            .into_iter()
+            .flat_map(|now| std::iter::once(&**now).chain(&now.earlier))
+            .find(|revision| revision.text == text);
         same.map_or(Syntax::Liquid, syntax_of)
     }
 
@@ -139,15 +142,17 @@ impl Library {
     pub fn parsed(&self, saved: &Arc<CatalogDraft>) -> Result<Source, String> {
         let key = (saved.workspace.clone(), saved.journey.clone());
         let mut entries = self.cache.0.lock();
-        let current = entries.get(&key).filter(|entry| entry.saved.as_ptr() == Arc::as_ptr(saved));
-        let current = current.map(|entry| entry.parsed.clone());
-        let parsed = current.unwrap_or_else(|| {
-            let entry = Entry { saved: Arc::downgrade(saved), parsed: Arc::default() };
-            let parsed = entry.parsed.clone();
-            entries.retain(|_, entry| entry.saved.strong_count() > 0);
-            entries.insert(key, entry);
-            parsed
-        });
+        let parsed = entries
+            .get(&key)
+            .filter(|entry| entry.saved.as_ptr() == Arc::as_ptr(saved))
+            .map(|entry| entry.parsed.clone())
+            .unwrap_or_else(|| {
+                let entry = Entry { saved: Arc::downgrade(saved), parsed: Arc::default() };
+                let parsed = entry.parsed.clone();
+                entries.retain(|_, entry| entry.saved.strong_count() > 0);
+                entries.insert(key, entry);
+                parsed
+            });
         drop(entries);
         parsed
             .get_or_init(|| allowance::waived(|| Source::read(&saved.text, syntax_of(saved))))
@@ -173,10 +178,11 @@ impl Library {
         let wanted = match &language {
             // Choose the layout by the reader's regional tag if the language matches: a reader in Switzerland gets
             // `brand.de-CH` around `welcome.de`.
-            Language::Declared(own) => {
-                let reader = to.language.as_deref().filter(|tag| primary(tag) == own.as_str());
-                reader.or(Some(own.as_str()))
-            }
+            Language::Declared(own) => to
+                .language
+                .as_deref()
+                .filter(|tag| primary(tag) == own.as_str())
+                .or(Some(own.as_str())),
             Language::Assumed(_) | Language::Unknown => to.language.as_deref(),
         };
         let layout = template.layout.as_ref().map(|layout| {
@@ -231,8 +237,10 @@ impl Library {
             Some(Ok(Source::Template(template))) => Some(template),
             _ => None,
         };
-        let layout = template.as_ref().map_or_else(|| self.only_layout(), |t| t.layout.as_deref());
-        let layout = layout.and_then(|name| self.layout(name, language).ok());
+        let layout = template
+            .as_ref()
+            .map_or_else(|| self.only_layout(), |t| t.layout.as_deref())
+            .and_then(|name| self.layout(name, language).ok());
         let template = template.as_deref();
         let layout = layout.as_deref();
         let name = layout.and_then(|layout| layout.addresses.fixed_name());
@@ -245,8 +253,8 @@ impl Library {
     }
 
     fn only_layout(&self) -> Option<&str> {
-        let layouts = self.all().filter(|saved| is_layout(saved));
-        let mut names = layouts.map(|saved| split_name(&saved.journey).0);
+        let mut names =
+            self.all().filter(|saved| is_layout(saved)).map(|saved| split_name(&saved.journey).0);
         let first = names.next()?;
         names.all(|name| name == first).then_some(first)
     }

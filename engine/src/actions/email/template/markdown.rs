@@ -92,8 +92,8 @@ impl Format {
             }
             // The event that ends this loop is the code block's end tag, which is deliberately dropped too.
             while let Some(Event::Text(code)) = parser.next() {
-                let lines = code.lines().flat_map(|line| [line.trim_start(), "\n"]);
-                let flush: String = lines.collect();
+                let flush: String =
+                    code.lines().flat_map(|line| [line.trim_start(), "\n"]).collect();
                 let added = events.len();
                 if open > 0 && flush.starts_with('<') {
                     events.push(Event::Html(code))
@@ -153,9 +153,9 @@ fn to_html(marked: &Marked, parsed: Vec<Event<'_>>, colour: Colour) -> Result<St
         match event {
             Event::SoftBreak => events.push(Event::HardBreak),
             Event::Text(text) if no_links == 0 => {
-                let after_button = text.strip_prefix(button::MARK);
-                let after_button =
-                    after_button.filter(|_| button::convert_last_link(&mut events, colour));
+                let after_button = text
+                    .strip_prefix(button::MARK)
+                    .filter(|_| button::convert_last_link(&mut events, colour));
                 marked.budget.spend(after_button.map_or(0, |_| button::BYTES))?;
                 push_autolinks(marked, &autolinks, after_button.unwrap_or(&text), &mut events)?;
             }

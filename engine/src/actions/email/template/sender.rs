@@ -54,8 +54,10 @@ impl Addresses {
     pub fn fixed_sender(&self) -> Option<Address> {
         let line = self.from.as_ref().filter(|line| !has_tags(&line.source))?;
         let (_, address) = name_and_address(Key::From, &line.written()).ok()?;
-        let parsed = mailbox(Key::From.name(), &address).ok();
-        parsed.filter(|_| !address.contains("{{")).map(|from| from.email)
+        mailbox(Key::From.name(), &address)
+            .ok()
+            .filter(|_| !address.contains("{{"))
+            .map(|from| from.email)
     }
 
     pub fn sender(&self, values: &mut Values<'_>) -> Result<Option<Sender>, String> {

@@ -63,8 +63,11 @@ impl Source {
             }
         };
         let any = |has: fn(&template::Template) -> bool| {
-            let parts = [&t.subject, &t.body].into_iter().chain(&t.preheader);
-            parts.chain(t.addresses.lines()).any(has)
+            [&t.subject, &t.body]
+                .into_iter()
+                .chain(&t.preheader)
+                .chain(t.addresses.lines())
+                .any(has)
         };
         let has_button = t.body.source.contains(button::MARK);
         let needs = [

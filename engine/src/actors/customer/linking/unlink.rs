@@ -42,8 +42,7 @@ impl AwakeCustomer {
         if self.context.has(Feature::WholeHistory) {
             leaving.include(detached.key.clone());
         }
-        let read = leaving.read_others(&self.context, &self.me.workspace).await;
-        read.map_err(unread)?;
+        leaving.read_others(&self.context, &self.me.workspace).await.map_err(unread)?;
         // A first or last signal time outside the range of the unlinked records' signals must
         // belong to the remaining customer. Keep it, since `retention.ended` may have deleted the
         // signal itself.

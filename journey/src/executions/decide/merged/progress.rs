@@ -51,8 +51,7 @@ impl DecisionBuilder<'_> {
 
     /// Combines this run's progress on a trigger with the other run's. Returns `None` if `theirs` adds nothing.
     fn combined(&mut self, way: &Transition, theirs: &[RecentSignal]) -> Option<Vec<RecentSignal>> {
-        let ours = self.state.patterns.get(&way.place).cloned();
-        let mut ours = ours.unwrap_or_default();
+        let mut ours = self.state.patterns.get(&way.place).cloned().unwrap_or_default();
         let before = ours.len();
         match &way.trigger {
             Trigger::All { within, .. } => {
@@ -112,9 +111,11 @@ impl DecisionBuilder<'_> {
                 continue;
             }
             let mut sent = ours.sent(&self.state, schedule.date);
-            let by_other = theirs.sent(other, schedule.date).into_iter();
-            let by_other: Vec<u32> =
-                by_other.filter_map(|round| counterparts::round(theirs, ours, round)).collect();
+            let by_other: Vec<u32> = theirs
+                .sent(other, schedule.date)
+                .into_iter()
+                .filter_map(|round| counterparts::round(theirs, ours, round))
+                .collect();
             let mut rounds = schedule.rounds.iter().map(|(_, round)| *round);
             let latest = rounds.rfind(|round| sent.contains(round) || by_other.contains(round));
             if let Some(latest) = latest.filter(|round| !sent.contains(round)) {
@@ -126,9 +127,10 @@ impl DecisionBuilder<'_> {
 }
 
 fn has_unsent(state: &Execution, way: &Transition) -> bool {
-    let messages = way.actions.iter();
-    let mut messages = messages.filter(|a| a.kind.can_be_message() && !a.options.required);
-    messages.any(|message| state.owed.iter().any(|o| o.action.place == message.place))
+    way.actions
+        .iter()
+        .filter(|a| a.kind.can_be_message() && !a.options.required)
+        .any(|message| state.owed.iter().any(|o| o.action.place == message.place))
 }
 
 /// Whether all of a reminder round's messages are still pending and will be withdrawn by the merge. The surviving run can then

@@ -36,8 +36,8 @@ fn stage_of(place: &str) -> Option<&str> {
 impl DecisionBuilder<'_> {
     /// The pending and failed actions that the migration rewrites, by action number.
     pub(super) fn redefined(&self, versions: Versions<'_>) -> BTreeMap<u64, Action> {
-        let owed = self.state.owed.iter();
-        let tasks = owed.map(|o| (o.number, self.with_new_outcomes(versions, &o.action)));
+        let tasks =
+            self.state.owed.iter().map(|o| (o.number, self.with_new_outcomes(versions, &o.action)));
         let failed = self.state.failed.iter().map(|failed| {
             let action = match (&failed.unrendered, &failed.carried) {
                 (None, _) => self.with_new_outcomes(versions, &failed.action),
@@ -46,8 +46,7 @@ impl DecisionBuilder<'_> {
             };
             (failed.number, action)
         });
-        let all = tasks.chain(failed);
-        all.filter_map(|(number, action)| Some((number, action?))).collect()
+        tasks.chain(failed).filter_map(|(number, action)| Some((number, action?))).collect()
     }
 
     /// Updates an open task to the outcomes of the new version's task with the same `await` name. Returns `None` if
@@ -56,17 +55,19 @@ impl DecisionBuilder<'_> {
         let name = Task::of(action).and(action.awaited.as_ref())?;
         let stage = stage_of(&action.place).map(|stage| versions.migration.rename(stage));
         let all = versions.new.actions();
-        let namesakes = all.filter(|a| a.kind == action.kind && a.awaited.as_ref() == Some(name));
-        let defined = namesakes.min_by_key(|a| stage_of(&a.place) != stage)?;
+        let defined = all
+            .filter(|a| a.kind == action.kind && a.awaited.as_ref() == Some(name))
+            .min_by_key(|a| stage_of(&a.place) != stage)?;
         let (Body::Map(keys), Ok(Value::Map(mut body))) =
             (&defined.body, Value::from_json(&action.body))
         else {
             return None;
         };
-        let outcomes = keys.get(OUTCOMES);
-        let outcomes = outcomes
-            .map(|list| fill(list, &versions.new.base, &self.scope(None), &Default::default()));
-        let outcomes = outcomes.transpose().ok()?;
+        let outcomes = keys
+            .get(OUTCOMES)
+            .map(|list| fill(list, &versions.new.base, &self.scope(None), &Default::default()))
+            .transpose()
+            .ok()?;
         if body.remove(OUTCOMES) == outcomes {
             return None;
         }

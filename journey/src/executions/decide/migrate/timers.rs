@@ -107,8 +107,10 @@ impl Transfer {
         let old_journey = &versions.old.deadlines;
         let new_journey = &versions.new.deadlines;
         mover.deadlines(TimerKind::JourneyDeadline, old_journey, new_journey);
-        let ways = old.transitions.iter();
-        let begun = ways.filter_map(|way| Some((way, before.patterns.get(&way.place)?.as_slice())));
+        let begun = old
+            .transitions
+            .iter()
+            .filter_map(|way| Some((way, before.patterns.get(&way.place)?.as_slice())));
         for (old, new) in versions.transitions(&old.transitions, &new.transitions) {
             // Signals inherited in a merge are not in the replayed timeline. Look for them in the progress of all the old stage's
             // triggers, not only in this trigger's counterpart.
@@ -126,8 +128,10 @@ impl Transfer {
         }
         if let Some(wait) = &new.stalled_after {
             let places = (stalled_place(&old.name), stalled_place(&new.name));
-            let old = old.stalled_after.as_ref();
-            let old = old.map(|wait| Timed::wait(&places.0, TimerKind::Stalled, wait));
+            let old = old
+                .stalled_after
+                .as_ref()
+                .map(|wait| Timed::wait(&places.0, TimerKind::Stalled, wait));
             let new = Timed::wait(&places.1, TimerKind::Stalled, wait);
             mover.wait(new, mover.progress(old), before.visit.began.at);
         }
@@ -290,8 +294,9 @@ impl<'a> Mover<'a> {
             }
             Progress::Pending(timer) => {
                 let computed = computed.ok();
-                let due = computed.filter(|_| recompute && timer.replay_at.is_none());
-                let due = due.unwrap_or(timer.due);
+                let due = computed
+                    .filter(|_| recompute && timer.replay_at.is_none())
+                    .unwrap_or(timer.due);
                 self.keep(timer, new.place, due, timer.round);
                 if let Some(computed) = computed.filter(|time| needs_pin && *time != due) {
                     self.pin(new.place, computed, Some(due));

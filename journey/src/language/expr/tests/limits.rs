@@ -10,8 +10,10 @@ use std::time::{Duration, UNIX_EPOCH};
 /// wall clock if `/proc` does not provide it.
 fn cpu_time() -> Duration {
     let stat = std::fs::read_to_string("/proc/thread-self/schedstat").unwrap_or_default();
-    let nanos = stat.split(' ').next().and_then(|word| word.parse().ok());
-    nanos.map_or_else(|| UNIX_EPOCH.elapsed().unwrap(), Duration::from_nanos)
+    stat.split(' ')
+        .next()
+        .and_then(|word| word.parse().ok())
+        .map_or_else(|| UNIX_EPOCH.elapsed().unwrap(), Duration::from_nanos)
 }
 
 #[test]

@@ -168,8 +168,11 @@ impl Renderer<'_> {
         let Some(apply) = call.filter.apply else {
             return self.fall_back(input, &call.arguments[0], option);
         };
-        let rest = call.arguments.iter().map(|argument| self.operand(argument));
-        let rest = rest.collect::<Result<Vec<_>, _>>()?;
+        let rest = call
+            .arguments
+            .iter()
+            .map(|argument| self.operand(argument))
+            .collect::<Result<Vec<_>, _>>()?;
         let mut origin = input.origin.clone();
         rest.iter().for_each(|argument| origin.add(&argument.origin));
         let arguments = Arguments {
@@ -259,9 +262,12 @@ impl Renderer<'_> {
 
     fn expression(&mut self, index: usize, names: &[String]) -> Result<Datum, String> {
         let mut datum = Datum::from(Value::Null);
-        let read = names.iter().filter_map(|name| self.variables.get(name));
-        let joined = read.filter(|variable| variable.fragments.is_some());
-        let cost = joined.map(Datum::weight).sum();
+        let cost = names
+            .iter()
+            .filter_map(|name| self.variables.get(name))
+            .filter(|variable| variable.fragments.is_some())
+            .map(Datum::weight)
+            .sum();
         self.charge(cost)?;
         let mut variables = Vec::new();
         for name in names {
@@ -300,11 +306,14 @@ impl Renderer<'_> {
     }
 
     fn path(&mut self, path: &Path) -> Result<Datum, String> {
-        let keys = path.steps.iter().map(|step| match step {
-            PathStep::Member(_) => Ok(Value::Null),
-            PathStep::Index(index) => self.operand(index).map(|index| index.value),
-        });
-        let keys = keys.collect::<Result<Vec<_>, _>>()?;
+        let keys = path
+            .steps
+            .iter()
+            .map(|step| match step {
+                PathStep::Member(_) => Ok(Value::Null),
+                PathStep::Index(index) => self.operand(index).map(|index| index.value),
+            })
+            .collect::<Result<Vec<_>, _>>()?;
         let mut origin = Origin::default();
         let start = match self.variables.get(&path.root) {
             Some(variable) if path.steps.is_empty() => return Ok(variable.clone()),

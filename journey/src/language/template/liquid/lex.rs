@@ -29,8 +29,8 @@ pub(super) struct Token<'s> {
 impl<'s> Token<'s> {
     fn tag(at: usize, text: &'s str) -> Token<'s> {
         let text = text.trim();
-        let rest = text.strip_prefix('#');
-        let rest = rest
+        let rest = text
+            .strip_prefix('#')
             .unwrap_or_else(|| text.trim_start_matches(|c: char| c.is_alphanumeric() || c == '_'));
         Token { at, kind: TokenKind::Tag(&text[..text.len() - rest.len()]), content: rest.trim() }
     }
@@ -107,8 +107,10 @@ pub(super) fn tokens(source: &str, whitespace_control: bool) -> Result<Vec<Token
 
 impl<'s> Lexer<'s> {
     fn next_opening(&self) -> Option<usize> {
-        let mut braces = self.source[self.at..].match_indices('{').map(|(at, _)| self.at + at);
-        braces.find(|at| self.source[at + 1..].starts_with(['{', '%']))
+        self.source[self.at..]
+            .match_indices('{')
+            .map(|(at, _)| self.at + at)
+            .find(|at| self.source[at + 1..].starts_with(['{', '%']))
     }
 
     /// Moves past a tag or output, and returns its content.

@@ -98,9 +98,13 @@ impl<'a> Renderer<'a> {
         given: Option<&Operand>,
         read: fn(&Value) -> Result<i64, String>,
     ) -> Result<Option<i64>, String> {
-        let given = given.map(|operand| self.operand(operand)).transpose()?;
-        let given = given.filter(|datum| datum.value != Value::Null);
-        given.map(|datum| read(&datum.value)).transpose().map_err(|why| format!("`{name}` {why}"))
+        given
+            .map(|operand| self.operand(operand))
+            .transpose()?
+            .filter(|datum| datum.value != Value::Null)
+            .map(|datum| read(&datum.value))
+            .transpose()
+            .map_err(|why| format!("`{name}` {why}"))
     }
 
     fn iteration(

@@ -126,12 +126,12 @@ impl Search<'_> {
                 found.retain(|name| !optional.contains(name));
                 found
             }
-            Node::Case(subject, branches) => {
-                let inner = branches
-                    .iter()
-                    .flat_map(|(values, body)| [self.operands(values), self.nodes(body)]);
-                inner.flatten().chain(self.operand(subject)).collect()
-            }
+            Node::Case(subject, branches) => branches
+                .iter()
+                .flat_map(|(values, body)| [self.operands(values), self.nodes(body)])
+                .flatten()
+                .chain(self.operand(subject))
+                .collect(),
             Node::For(each) | Node::TableRow(each) => {
                 let head = [&each.limit, &each.offset, &each.columns]
                     .into_iter()

@@ -195,8 +195,12 @@ impl Operands<'_> {
     }
 
     fn expression(&mut self, mut expression: Expression) -> Operand {
-        let roots = expression.roots().into_iter().filter(|root| self.is_variable(root));
-        let variables: Vec<String> = roots.map(str::to_owned).collect();
+        let variables: Vec<String> = expression
+            .roots()
+            .into_iter()
+            .filter(|root| self.is_variable(root))
+            .map(str::to_owned)
+            .collect();
         for name in &variables {
             if self.hides_global(name, expression.names_alone().contains(name)) {
                 expression.treat_as_variable(name);
@@ -220,11 +224,13 @@ impl Operands<'_> {
                 "has `{root}`, which cannot be a variable; write `vars[\"{root}\"]` or `customer[\"{root}\"]`"
             ));
         }
-        let steps = written.iter().map(|segment| match *segment {
-            Segment::Member(name) => Ok(PathStep::Member(name.to_owned())),
-            Segment::Index(index) => self.operand(index).map(PathStep::Index),
-        });
-        let steps = steps.collect::<Result<Vec<_>, _>>()?;
+        let steps = written
+            .iter()
+            .map(|segment| match *segment {
+                Segment::Member(name) => Ok(PathStep::Member(name.to_owned())),
+                Segment::Index(index) => self.operand(index).map(PathStep::Index),
+            })
+            .collect::<Result<Vec<_>, _>>()?;
         let globals = if self.hides_global(root, steps.is_empty()) {
             Vec::new()
         } else {

@@ -88,8 +88,10 @@ pub(in crate::language::template) fn parse<'s>(
 /// The first merge tag that an SMTP relay fills in, ignoring `raw` blocks, comments and strings.
 pub(in crate::language::template) fn relay_tag(source: &str) -> Option<&str> {
     let tokens = lex::tokens(source, true).ok()?;
-    let mut texts = tokens.iter().filter(|token| token.kind == TokenKind::Text);
-    texts.find_map(|token| foreign::relay_tag(token.content))
+    tokens
+        .iter()
+        .filter(|token| token.kind == TokenKind::Text)
+        .find_map(|token| foreign::relay_tag(token.content))
 }
 
 /// Whether the text after a `{%` starts with one of Liquid's tags, even a misspelt or unsupported one.
@@ -181,13 +183,13 @@ impl<'s> Parser<'s> {
             "for" => Node::For(self.each(token, name)?),
             "tablerow" => Node::TableRow(self.each(token, name)?),
             "assign" => {
-                let parts = token
+                let (name, value) = token
                     .content
                     .split_once('=')
-                    .and_then(|(name, value)| Some((variable(name)?, value)));
-                let (name, value) = parts.ok_or_else(|| {
-                    token.mistake("needs a name and a value, as in `{% assign total = 0 %}`")
-                })?;
+                    .and_then(|(name, value)| Some((variable(name)?, value)))
+                    .ok_or_else(|| {
+                        token.mistake("needs a name and a value, as in `{% assign total = 0 %}`")
+                    })?;
                 let value = self.operands.pipeline(value.trim()).map_err(refuse)?;
                 self.operands.assigned.insert(name);
                 Node::Assign(name.to_owned(), value)
@@ -285,13 +287,13 @@ impl<'s> Parser<'s> {
 
     fn each(&mut self, open: Token<'s>, name: &str) -> Result<Box<Loop>, Mistake> {
         let is_table = name == "tablerow";
-        let parts = scan::cut(open.content, &["in"])
-            .filter(|(item, ..)| scan::name(item) == Some((item, "")));
-        let (item, _, rest) = parts.ok_or_else(|| {
-            open.mistake(format!(
-                "needs a name and a list, as in `{{% {name} item in vars.items %}}`"
-            ))
-        })?;
+        let (item, _, rest) = scan::cut(open.content, &["in"])
+            .filter(|(item, ..)| scan::name(item) == Some((item, "")))
+            .ok_or_else(|| {
+                open.mistake(format!(
+                    "needs a name and a list, as in `{{% {name} item in vars.items %}}`"
+                ))
+            })?;
         let mut each = self.loop_options(item, rest, is_table).map_err(|why| open.mistake(why))?;
         let outer = self.operands.bound.len();
         self.operands.bound.extend([item, if is_table { "tablerowloop" } else { "forloop" }]);

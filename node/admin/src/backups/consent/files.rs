@@ -48,8 +48,8 @@ pub(crate) async fn list(archive: &Archive, folder: &str) -> Result<Vec<LogFile>
             name,
         })
     };
-    let found = archive.files_in(folder).await?.into_iter();
-    let mut files: Vec<LogFile> = found.filter_map(parse).collect();
+    let mut files: Vec<LogFile> =
+        archive.files_in(folder).await?.into_iter().filter_map(parse).collect();
     files.sort_by_key(|file| file.written_at);
     Ok(files)
 }

@@ -21,8 +21,10 @@ pub struct Found {
 
 /// Reads the log that a restore of this backup would apply.
 pub async fn check(archive: &Archive, backup: &Manifest) -> Result<Found, BackupError> {
-    let mut all = files::list(archive, files::CONSENT).await?.into_iter();
-    let own = all.find(|file| file.cluster == backup.cluster);
+    let own = files::list(archive, files::CONSENT)
+        .await?
+        .into_iter()
+        .find(|file| file.cluster == backup.cluster);
     read(archive, backup, &own.map(|file| file.origin).unwrap_or_default()).await
 }
 

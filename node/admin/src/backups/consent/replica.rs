@@ -24,8 +24,11 @@ impl Replica {
     /// The replicas in whose groups this node votes.
     pub(super) fn all(node: &ClusterContext) -> Vec<Replica> {
         let shards = node.shards.all().into_iter().map(Replica::Shard);
-        let all = [Replica::Catalog(node.catalog.clone())].into_iter().chain(shards);
-        all.filter(|replica| replica.group().members().voters.contains(&node.me)).collect()
+        [Replica::Catalog(node.catalog.clone())]
+            .into_iter()
+            .chain(shards)
+            .filter(|replica| replica.group().members().voters.contains(&node.me))
+            .collect()
     }
 
     fn group(&self) -> &Group {
@@ -88,16 +91,18 @@ impl Replica {
             }
             Replica::Shard(shard) => {
                 let machine = shard.machine.clone();
-                let hashes = spawn_blocking(move || shard_changes::candidates(&machine, after));
-                let hashes = hashes.await.map_err(BackupError::store)?;
+                let hashes = spawn_blocking(move || shard_changes::candidates(&machine, after))
+                    .await
+                    .map_err(BackupError::store)?;
                 for page in hashes.chunks(CUSTOMERS_AT_ONCE) {
                     let machine = shard.machine.clone();
                     let page = page.to_vec();
                     let read = spawn_blocking(move || {
                         let collect = |hash| shard_changes::collect(&machine, hash, &mut span);
                         page.into_iter().try_for_each(collect).map(|()| span)
-                    });
-                    let read = read.await.map_err(BackupError::store)?;
+                    })
+                    .await
+                    .map_err(BackupError::store)?;
                     span = read.map_err(BackupError::store)?;
                 }
                 // A replica that is being removed loses its history, and would seem to have no changes.

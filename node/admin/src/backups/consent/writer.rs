@@ -58,10 +58,11 @@ impl Writer {
         let origin = if origin.is_empty() { node.cluster.clone() } else { origin };
         let owned = place.to_owned();
         let plan = plan.clone();
-        let archive = tokio::task::spawn_blocking(move || {
+        let mut archive = tokio::task::spawn_blocking(move || {
             Archive::open(&owned, false, plan.credentials, plan.key_file.as_deref())
-        });
-        let mut archive = archive.await.map_err(BackupError::store)??;
+        })
+        .await
+        .map_err(BackupError::store)??;
         let key_as_of = node.catalog.state().cluster.last_backup.clone();
         archive.adopt_key(is_scheduled).await?;
         let found = match restored.filter(|_| is_scheduled) {
@@ -95,8 +96,7 @@ impl Writer {
 
     /// How far this writer has read each group. After a successful [`Self::write`], the location has all of that.
     pub(super) fn positions(&self) -> Positions {
-        let spans = self.file.spans.iter();
-        spans.map(|span| (span.shard, span.up_to)).collect()
+        self.file.spans.iter().map(|span| (span.shard, span.up_to)).collect()
     }
 
     /// How far the location has each group, according to the newest file of each node.

@@ -222,8 +222,7 @@ impl<'a> Selection<'a> {
         let skipped = self.unreadable.into_iter().chain(self.skipped);
         let skipped = skipped.map(|why| format!("skipped damaged data: {why}"));
 
-        let truncated = self.survivors.iter().filter(|one| one.was_truncated);
-        let truncated = truncated.map(|one| {
+        let truncated = self.survivors.iter().filter(|one| one.was_truncated).map(|one| {
             format!(
                 "the log in {} has lost its end, so it may lack \
                  entries that node {} acknowledged",

@@ -56,8 +56,9 @@ impl Survivor {
             dir: copy.to_owned(),
             node: folder.node,
             ..HostConfig::default()
-        });
-        let host = host.await.map_err(|e| damaged(e.to_string()))?;
+        })
+        .await
+        .map_err(|e| damaged(e.to_string()))?;
         let was_truncated = !host.report().torn.is_empty()
             || was_repaired(&dir.join("log"))
             || host.has_lost_entries();
@@ -71,8 +72,10 @@ impl Survivor {
     /// Replays the catalog; `None` if the node never received it.
     pub(super) fn catalog(&self) -> Result<Option<Replayed<CatalogMachine>>, String> {
         let machine = Arc::new(CatalogMachine::new(self.history.clone()));
-        let position = self.host.replay_all(GroupId::CATALOG, machine.clone())?;
-        let position = position.filter(|_| machine.state().bootstrap.is_some());
+        let position = self
+            .host
+            .replay_all(GroupId::CATALOG, machine.clone())?
+            .filter(|_| machine.state().bootstrap.is_some());
         Ok(position.map(|position| (machine, position)))
     }
 
@@ -107,6 +110,9 @@ impl Survivor {
 
 /// Whether `repair` has set part of a log aside.
 fn was_repaired(log: &Path) -> bool {
-    let mut entries = std::fs::read_dir(log).into_iter().flatten().flatten();
-    entries.any(|entry| entry.file_name().to_string_lossy().contains(".damaged-"))
+    std::fs::read_dir(log)
+        .into_iter()
+        .flatten()
+        .flatten()
+        .any(|entry| entry.file_name().to_string_lossy().contains(".damaged-"))
 }

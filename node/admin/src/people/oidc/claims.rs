@@ -86,8 +86,7 @@ impl Claims {
             let has_address = |other: &&str| self.text(other).is_some_and(|t| t.contains('@'));
             let hint = others.into_iter().find(has_address).map(|other| {
                 format!("; if people cannot choose their own `{other}`, make it the provider's email claim (--email-claim)")
-            });
-            let hint = hint.unwrap_or_default();
+            }).unwrap_or_default();
             return Err(format!("the provider sent no `{claim}` claim{hint}"));
         };
         if self.is_unverified(claim, email) {
@@ -108,8 +107,10 @@ impl Claims {
             found.into_iter().flatten()
         };
         let is_denied = |claim: &str| !sent(&format!("{claim}_verified")).all(is_true);
-        let mut addresses = sent("email").flat_map(items).filter_map(Value::as_str);
-        let is_copy = addresses.any(|address| normalise(address) == normalise(value));
+        let is_copy = sent("email")
+            .flat_map(items)
+            .filter_map(Value::as_str)
+            .any(|address| normalise(address) == normalise(value));
         let has_own_verdict = path.ends_with("email") && self.has(&format!("{path}_verified"));
         let has_email = sent("email").any(|email| email.to_string().contains('@'));
         let replaces_email =
@@ -172,8 +173,7 @@ impl Claims {
                 || (*claim == "groups" && self.get("hasgroups").is_some_and(is_true));
             is_elsewhere && !self.has(claim)
         };
-        let mut needed = provider.rules.iter().map(|rule| &rule.claim);
-        let claim = needed.find(is_left_out)?;
+        let claim = provider.rules.iter().map(|rule| &rule.claim).find(is_left_out)?;
         Some(format!(
             "the provider left out the `{claim}` claim, as Entra ID does for people in more than 200 groups (group \
              overage); have it send only the groups assigned to the application, or base the rules on app roles"
@@ -209,8 +209,7 @@ fn find<'a>(claims: &'a Object, path: &str) -> Option<&'a Value> {
         path.match_indices('.')
             .find_map(|(at, _)| find(claims.get(&path[..at])?.as_object()?, &path[at + 1..]))
     };
-    let whole = claims.get(path).filter(|value| !value.is_null());
-    whole.or_else(nested)
+    claims.get(path).filter(|value| !value.is_null()).or_else(nested)
 }
 
 /// The items of a list, or any other value on its own.

@@ -54,8 +54,10 @@ impl Http {
         if !is_private(&url) {
             return Err(format!("{url} does not use HTTPS"));
         }
-        let client = self.client(url.scheme() == "https");
-        let request = client.map_err(|error| chain(&error))?.request(method, url);
+        let request = self
+            .client(url.scheme() == "https")
+            .map_err(|error| chain(&error))?
+            .request(method, url);
         Ok(request.header(ACCEPT, "application/json"))
     }
 

@@ -118,6 +118,8 @@ impl Verifier<'_> {
 }
 
 fn text<'a>(claims: &'a Object, name: &str) -> Result<&'a str, String> {
-    let found = claims.get(name).and_then(Value::as_str);
-    found.ok_or_else(|| format!("`{name}` is missing or not a string"))
+    claims
+        .get(name)
+        .and_then(Value::as_str)
+        .ok_or_else(|| format!("`{name}` is missing or not a string"))
 }

@@ -22,15 +22,15 @@ pub(crate) async fn begin_login(
     let secret = codes::generate();
     let attempt = Attempt { provider: &provider, secret: &secret, is_test: false };
     let secrets = service.api.catalog.secrets(EVERYWHERE);
-    let url = within(&call, service.logins.providers.begin(attempt, secrets)).await;
-    let url = url.map_err(|why| {
-        tracing::warn!(provider = provider.name, why, "cannot start a login");
-        let text = format!(
-            "{} is unavailable; try again, or ask an administrator to check the server's log",
-            provider.title
-        );
-        refused("provider_failed", text)
-    })?;
+    let url =
+        within(&call, service.logins.providers.begin(attempt, secrets)).await.map_err(|why| {
+            tracing::warn!(provider = provider.name, why, "cannot start a login");
+            let text = format!(
+                "{} is unavailable; try again, or ask an administrator to check the server's log",
+                provider.title
+            );
+            refused("provider_failed", text)
+        })?;
     Ok(v1::BeginLoginResponse { url, secret })
 }
 
@@ -53,8 +53,7 @@ pub(in crate::people) async fn finish_login(
         );
         login::failed(api, call, "provider_failed", 0, text)
     };
-    let claims = fetch_claims(api, call, attempt, &request.code).await;
-    let claims = claims.map_err(|why| {
+    let claims = fetch_claims(api, call, attempt, &request.code).await.map_err(|why| {
         tracing::warn!(provider = provider.name, why, "cannot finish a login");
         provider_failed()
     })?;
@@ -68,8 +67,9 @@ pub(in crate::people) async fn finish_login(
     // If missing user info may be why the login fails, the account is left as it was.
     let is_inconclusive = claims.user_info_error.is_some() && claims.overage(&provider).is_none();
     let started = commit(api, call, |state, change| {
-        let current = named(state, &provider.name).filter(|now| now.issuer == provider.issuer);
-        let provider = current.ok_or_else(|| no_access(0))?;
+        let provider = named(state, &provider.name)
+            .filter(|now| now.issuer == provider.issuer)
+            .ok_or_else(|| no_access(0))?;
         let mut record = match identify(state, provider, &claims, &request.invitation) {
             Err(_) if is_inconclusive && address(provider, &claims).is_err() => {
                 return Err(provider_failed());

@@ -22,8 +22,9 @@ pub(crate) async fn begin(
     let secret = codes::generate();
     let attempt = Attempt { provider: &provider, secret: &secret, is_test: true };
     let secrets = service.api.catalog.secrets(EVERYWHERE);
-    let url = within(&call, service.logins.providers.begin(attempt, secrets)).await;
-    let url = url.map_err(|why| failed(&provider, &why))?;
+    let url = within(&call, service.logins.providers.begin(attempt, secrets))
+        .await
+        .map_err(|why| failed(&provider, &why))?;
     Ok(v1::BeginLoginTestResponse { url, secret })
 }
 
@@ -35,8 +36,9 @@ pub(crate) async fn finish(
     let provider = required(&service.api, &request.provider)?;
     let attempt = Attempt { provider: &provider, secret: &request.secret, is_test: true };
     let code = code_in(attempt, &request.redirected_url)?;
-    let claims = log_in::fetch_claims(service, &call, attempt, &code).await;
-    let claims = claims.map_err(|why| failed(&provider, &why))?;
+    let claims = log_in::fetch_claims(service, &call, attempt, &code)
+        .await
+        .map_err(|why| failed(&provider, &why))?;
     Ok(evaluate(&service.api.catalog.access(), &provider, &claims))
 }
 
@@ -48,8 +50,8 @@ fn failed(provider: &LoginProvider, why: &str) -> Status {
 /// Reads the provider's redirect.
 fn code_in(attempt: Attempt<'_>, redirected_url: &str) -> Result<String, Status> {
     let invalid = |why: &str| invalid_field("redirected_url", why);
-    let url = Url::parse(redirected_url.trim());
-    let url = url.map_err(|_| invalid("expected the URL that the provider sent you back to"))?;
+    let url = Url::parse(redirected_url.trim())
+        .map_err(|_| invalid("expected the URL that the provider sent you back to"))?;
     let parameter = |name: &str| {
         let found = url.query_pairs().find(|(key, _)| key == name);
         found.map(|(_, value)| value.into_owned())
@@ -92,8 +94,7 @@ fn evaluate(state: &AccessState, provider: &LoginProvider, claims: &Claims) -> v
     if let Err(refusal) = admitted {
         refusal.message().clone_into(&mut test.refusal);
     }
-    let rules = provider.rules.iter();
-    let rules = rules.map(|rule| explain(state, claims, &test.grants, rule));
+    let rules = provider.rules.iter().map(|rule| explain(state, claims, &test.grants, rule));
     test.rules = rules.collect();
     test
 }

@@ -22,9 +22,11 @@ pub(super) fn memberships(index: &Audiences, stored: &Memberships) -> Json {
 pub(super) fn measures(index: &Audiences, stored: &Memberships) -> Json {
     let mut measures = BTreeMap::new();
     for measure in index.all().iter().flat_map(|s| s.audience.measures()) {
-        let slots = measure.slots(stored).into_iter();
-        let slots = slots.map(|(at, amount)| json!({ "at": at.to_string(), "amount": amount }));
-        let slots: Vec<Json> = slots.collect();
+        let slots: Vec<Json> = measure
+            .slots(stored)
+            .into_iter()
+            .map(|(at, amount)| json!({ "at": at.to_string(), "amount": amount }))
+            .collect();
         if !slots.is_empty() {
             measures.insert(measure.text.clone(), slots);
         }

@@ -54,11 +54,12 @@ fn with_raw(object: &Json, fields: &[(&str, &[u8])]) -> String {
 
 pub(super) fn customer(workspace: &str, customer: &Customer, audiences: &Audiences) -> String {
     let attributes = customer.attributes.iter().map(|(name, a)| (name, &a.value));
-    let linked = customer.links.linked.iter();
-    let linked = linked
+    let linked = customer
+        .links
+        .linked
+        .iter()
         .map(|link| json!({ "identifier": identifier(&link.identifier), "at": time(link.at) }));
-    let early = customer.early.iter();
-    let early = early.map(
+    let early = customer.early.iter().map(
         |fact| json!({ "journey": fact.journey, "path": fact.path, "value": value(&fact.value) }),
     );
     // A conflict's owner is another person, so only the identifier that this customer's signals carried is exported.
@@ -172,8 +173,8 @@ pub(super) fn execution(workspace: &str, execution: &Execution) -> String {
 }
 
 pub(crate) fn signal(at: Time, signal: &v1::Signal) -> String {
-    let identifiers = signal.identifiers.iter();
-    let identifiers = identifiers.map(|one| json!({ "name": one.name, "value": one.value }));
+    let identifiers =
+        signal.identifiers.iter().map(|one| json!({ "name": one.name, "value": one.value }));
     let head = json!({
         "kind": "signal",
         "received_at": time(at),

@@ -118,8 +118,8 @@ impl Page<'_> {
             Cursor::Start => {
                 if record.pointer().is_none() {
                     let view = shard.context.view();
-                    let audiences = view.workspace(workspace).map(|w| w.audiences.clone());
-                    let audiences = audiences.unwrap_or_default();
+                    let audiences =
+                        view.workspace(workspace).map(|w| w.audiences.clone()).unwrap_or_default();
                     self.push(lines::customer(workspace, &record.customer, &audiences));
                     if let Some(catalog) = catalog {
                         let addresses =

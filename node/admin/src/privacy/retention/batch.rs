@@ -89,8 +89,10 @@ pub(super) async fn start(
             ..Default::default()
         })))
     };
-    let stored = api.catalog.change_unviewed(ACTOR, limits::DEADLINE, prepare);
-    stored.await.map_err(errors::not_changed)?;
+    api.catalog
+        .change_unviewed(ACTOR, limits::DEADLINE, prepare)
+        .await
+        .map_err(errors::not_changed)?;
     api.privacy.requested.notify_one();
     Ok(id)
 }

@@ -47,8 +47,12 @@ pub(super) fn describe(
     let longer = (period > asked.0).then(|| {
         format!("history is kept for {} instead, because the deduplication window, a frequency cap or an event stream needs it", Span(period))
     });
-    let audiences = view.workspace_or_empty(space).audiences.all().iter();
-    let warnings = audiences.filter_map(|saved| saved.audience.retention_warning(Span(period)));
+    let warnings = view
+        .workspace_or_empty(space)
+        .audiences
+        .all()
+        .iter()
+        .filter_map(|saved| saved.audience.retention_warning(Span(period)));
     response.warnings = longer.into_iter().chain(warnings).collect();
     (response.inactive_before, response.recorded_before) = (0, clock::wall().0 - period);
 }

@@ -103,17 +103,17 @@ pub(in crate::privacy) async fn run(service: PrivacyService) {
 
 fn due(api: &PrivacyService) -> Vec<(String, Period, Run)> {
     let (state, now) = (api.catalog.state(), clock::wall().0);
-    let periods = state.privacy_settings.all();
-    let periods = periods.filter(|saved| saved.journey == CUSTOMERS);
-    let each = periods.filter_map(|saved| {
-        let name = saved.workspace.as_str();
-        require_open(api, name).ok()?;
-        let period = Period::of(&state, name, CUSTOMERS)?;
-        let run = Run::latest(&state, name).unwrap_or_default().next(period, now)?;
-        let mut open = state.erasures.open();
-        let is_busy = open.any(|e| e.workspace == name && !e.candidates.is_empty());
-        (!is_busy).then(|| (name.to_owned(), period, run))
-    });
+    let each = state.privacy_settings.all().filter(|saved| saved.journey == CUSTOMERS).filter_map(
+        |saved| {
+            let name = saved.workspace.as_str();
+            require_open(api, name).ok()?;
+            let period = Period::of(&state, name, CUSTOMERS)?;
+            let run = Run::latest(&state, name).unwrap_or_default().next(period, now)?;
+            let mut open = state.erasures.open();
+            let is_busy = open.any(|e| e.workspace == name && !e.candidates.is_empty());
+            (!is_busy).then(|| (name.to_owned(), period, run))
+        },
+    );
     each.collect()
 }
 
@@ -155,8 +155,10 @@ impl Pass<'_> {
         let text = serde_json::to_string(&self.run).ok();
         let prepare =
             |state: &CatalogState| Ok(settings::change(state, workspace, LATEST_RUN, text));
-        let noted = api.catalog.change_unviewed(ACTOR, limits::DEADLINE, prepare);
-        noted.await.map_err(errors::not_changed)?;
+        api.catalog
+            .change_unviewed(ACTOR, limits::DEADLINE, prepare)
+            .await
+            .map_err(errors::not_changed)?;
         let Run { erased, postponed, .. } = self.run;
         tracing::info!(workspace, erased, postponed, "applied the retention period");
         Ok(())
@@ -197,8 +199,8 @@ impl Pass<'_> {
                     self.run.postponed += 1;
                 }
             }
-            let hashes = self.candidates.iter();
-            let hashes: usize = hashes.map(|c| c.records.len() + c.addresses.len()).sum();
+            let hashes: usize =
+                self.candidates.iter().map(|c| c.records.len() + c.addresses.len()).sum();
             if self.candidates.len() >= BATCH_CUSTOMERS || hashes >= BATCH_HASHES {
                 self.erase_batch().await?;
             }

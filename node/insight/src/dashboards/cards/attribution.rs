@@ -33,9 +33,14 @@ pub(super) fn table(plan: &Plan, report: &Attribution) -> Table {
             CardRow { heading, cells }
         };
 
-    let credits = report.models.get(model).into_iter().flatten();
-    let credits = credits.map(|(channel, credit)| (channel, *credit));
-    let mut credits: Vec<(&String, f64)> = credits.filter(|(_, credit)| *credit > 0.0).collect();
+    let mut credits: Vec<(&String, f64)> = report
+        .models
+        .get(model)
+        .into_iter()
+        .flatten()
+        .map(|(channel, credit)| (channel, *credit))
+        .filter(|(_, credit)| *credit > 0.0)
+        .collect();
     credits.sort_by(|a, b| b.1.total_cmp(&a.1).then(a.0.cmp(b.0)));
     let values = report.value.as_ref();
     let cases =

@@ -46,10 +46,12 @@ impl<'a> Progress<'a> {
 pub(super) fn table(plan: &Plan, report: &Retention) -> Result<Table, String> {
     let unit = plan.cohort_unit();
     let metric = plan.card.metric();
-    let cohorts = report.cohorts.iter().map(|cohort| Progress::new(cohort, metric));
-    let cohorts = cohorts.collect::<Result<Vec<_>, _>>()?;
-    let periods = cohorts.iter().map(|cohort| cohort.counts.len()).max();
-    let periods = periods.unwrap_or_default();
+    let cohorts = report
+        .cohorts
+        .iter()
+        .map(|cohort| Progress::new(cohort, metric))
+        .collect::<Result<Vec<_>, _>>()?;
+    let periods = cohorts.iter().map(|cohort| cohort.counts.len()).max().unwrap_or_default();
     let row = |cohort: &Progress<'_>| {
         let bounds = cohort.bounds;
         let members = members(plan, json!({ "from": bounds[0], "to": bounds[1] }));

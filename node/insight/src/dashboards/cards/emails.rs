@@ -89,8 +89,10 @@ fn cells(tables: &[Table], row: impl Fn(usize) -> Place) -> Vec<CardCell> {
             continue;
         }
         let counted = find(part, &Key::Value("1".to_owned()));
-        let both = counted.value.zip(total.value.filter(|all| *all > 0.0));
-        let rate = both.map(|(counted, all)| counted / all);
+        let rate = counted
+            .value
+            .zip(total.value.filter(|all| *all > 0.0))
+            .map(|(counted, all)| counted / all);
         cells
             .push(CardCell { base: total.records, ..cell(rate, CardUnit::Share, counted.records) });
     }

@@ -33,12 +33,15 @@ pub(in crate::dashboards) fn combined(
     if plan.card.split.is_none() {
         columns = Axis(vec![(Key::Total, named(&text))]);
     }
-    let places = tables.iter();
-    let places = places.map(|table| (table.rows.places(&rows), table.columns.places(&columns)));
-    let places: Vec<(Vec<Place>, Vec<Place>)> = places.collect();
+    let places: Vec<(Vec<Place>, Vec<Place>)> = tables
+        .iter()
+        .map(|table| (table.rows.places(&rows), table.columns.places(&columns)))
+        .collect();
     let at = |row: usize, column: usize| {
-        let terms = tables.iter().zip(&places);
-        let terms = terms.map(|(table, (rows, columns))| table.cell(rows[row], columns[column]));
+        let terms = tables
+            .iter()
+            .zip(&places)
+            .map(|(table, (rows, columns))| table.cell(rows[row], columns[column]));
         evaluate(formula, terms)
     };
     let row = |row: usize| (0..columns.0.len()).map(|column| at(row, column)).collect();
@@ -57,8 +60,7 @@ pub(in crate::dashboards) fn combined(
     if all.any(|place| *place == Place::Unknown) {
         warnings.push(UNKNOWN.to_owned());
     }
-    let terms = formula.names().iter().zip(&tables);
-    let terms = terms.map(|(name, table)| CardTerm {
+    let terms = formula.names().iter().zip(&tables).map(|(name, table)| CardTerm {
         name: name.clone(),
         metric: table.card.metric.clone(),
         config: table.card.config.clone(),
@@ -91,8 +93,7 @@ fn gaps(axis: &Axis, plan: &Plan) -> Vec<(Key, CardHeading)> {
     let mut missing = Vec::new();
     for (before, after) in axis.keys().zip(axis.keys().skip(1)) {
         if let (Key::Period(grain, first), Key::Period(_, end)) = (before, after) {
-            let days = (1..).map(|count| grain.shift(*first, count));
-            let days = days.take_while(|day| day < end);
+            let days = (1..).map(|count| grain.shift(*first, count)).take_while(|day| day < end);
             let entry = |day| (Key::Period(*grain, day), headings::period(plan, *grain, day));
             missing.extend(days.take(limits::CARD_EMPTY_PERIODS).map(entry));
         }
@@ -104,8 +105,11 @@ fn gaps(axis: &Axis, plan: &Plan) -> Vec<(Key, CardHeading)> {
 fn remarks(formula: &Formula, tables: &[Table], of: fn(&CardResult) -> &[String]) -> Vec<String> {
     let mut found = Vec::new();
     for remark in tables.iter().flat_map(|table| of(&table.card)) {
-        let terms = formula.names().iter().zip(tables);
-        let terms = terms.filter(|(_, table)| of(&table.card).contains(remark));
+        let terms = formula
+            .names()
+            .iter()
+            .zip(tables)
+            .filter(|(_, table)| of(&table.card).contains(remark));
         let names = Vec::from_iter(terms.map(|(name, _)| name.as_str()));
         let text = match names.as_slice() {
             all if all.len() == tables.len() => remark.clone(),

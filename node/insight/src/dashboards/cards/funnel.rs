@@ -71,8 +71,8 @@ impl<'a> Counts<'a> {
 
 pub(super) fn table(plan: &Plan, report: &Funnel) -> Table {
     let card = &plan.card;
-    let steps = card.steps.iter().map(|step| named(step_title(plan, step)));
-    let steps: Vec<CardHeading> = steps.collect();
+    let steps: Vec<CardHeading> =
+        card.steps.iter().map(|step| named(step_title(plan, step))).collect();
     let last = steps.len() - 1;
     let reached = report.steps.iter().map(|step| step.reached);
     let in_progress =

@@ -45,8 +45,7 @@ pub(super) fn title(axis: &str) -> String {
         _ => unit(axis),
     };
     let mut letters = words.chars();
-    let first = letters.next().map(|letter| letter.to_ascii_uppercase());
-    first.into_iter().chain(letters).collect()
+    letters.next().map(|letter| letter.to_ascii_uppercase()).into_iter().chain(letters).collect()
 }
 
 /// The groups for a report's keys. A time axis covers the whole period, and its remainder, which is older, comes first.
@@ -104,8 +103,7 @@ pub(super) fn groups(plan: &Plan, axis: &str, keys: &[AxisEntry]) -> Vec<Group> 
 
 /// The keys of these groups and of their total.
 pub(super) fn keys(groups: &[Group]) -> Vec<Key> {
-    let keys = groups.iter().map(|group| group.key.clone());
-    keys.chain([Key::Total]).collect()
+    groups.iter().map(|group| group.key.clone()).chain([Key::Total]).collect()
 }
 
 /// The empty periods that extend an axis to both ends of the dashboard's period, but not into the future.
@@ -162,8 +160,7 @@ fn category(plan: &Plan, axis: &str, key: &AxisEntry) -> CardHeading {
         "version" => format!("Version {name}"),
         "hour" | "begun_hour" => format!("{name}:00"),
         "weekday" | "begun_weekday" => {
-            let mut days = WEEKDAYS.iter().zip(1_u8..);
-            let day = days.find(|(_, number)| name.parse() == Ok(*number));
+            let day = WEEKDAYS.iter().zip(1_u8..).find(|(_, number)| name.parse() == Ok(*number));
             day.map_or(name, |(day, _)| *day).to_owned()
         }
         _ if name == "__END__" => "End of path".to_owned(),

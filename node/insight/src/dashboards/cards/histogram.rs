@@ -9,8 +9,7 @@ use sojourn_paths::report::types::Funnel;
 use sojourn_proto::v1::{CardCell, CardResult, CardRow, CardUnit};
 
 pub(super) fn table(plan: &Plan, report: &Funnel) -> Result<Table, String> {
-    let times = report.time_to_convert.as_ref();
-    let times = times.ok_or("the funnel report has no histogram")?;
+    let times = report.time_to_convert.as_ref().ok_or("the funnel report has no histogram")?;
     let steps = &plan.card.steps;
     let last = steps.len() - 1;
     let converted = plan.at_step("reached", last);

@@ -165,8 +165,10 @@ fn narrowed(plan: &Plan) -> Option<String> {
     }
     let filters = plan.setting.filters.iter().map(|one| one.property.clone());
     // A card that counts paths with its own `where` is meant to do this.
-    let own = card.all_conditions().flat_map(Conditions::properties);
-    let own = own.filter(|_| matches!(metric, Metric::Conversion | Metric::DropOffs));
+    let own = card
+        .all_conditions()
+        .flat_map(Conditions::properties)
+        .filter(|_| matches!(metric, Metric::Conversion | Metric::DropOffs));
     let property = filters.chain(own).find(|property| matches!(property, Property::Event(_)))?;
     let event =
         if metric == Metric::DropOffs { "whose last event has" } else { "with an event that has" };

@@ -31,8 +31,7 @@ pub(in crate::dashboards) fn compared(
     let (columns, across) = matched(&table.columns, &earlier.columns, comparison, plan);
     check_size(&rows, &columns, 2 * (1 + table.card.terms.len()))?;
     let cell = |row: &Match, column: &Match| {
-        let cell = table.cell(row.current, column.current);
-        let cell = cell.cloned().unwrap_or_default();
+        let cell = table.cell(row.current, column.current).cloned().unwrap_or_default();
         let previous = earlier.cell(row.earlier, column.earlier);
         let Some(previous) = previous.filter(|_| !row.is_unequal && !column.is_unequal) else {
             return cell;
@@ -50,8 +49,7 @@ pub(in crate::dashboards) fn compared(
     let cells = down.iter().map(row).collect();
 
     let card = &mut table.card;
-    let own = earlier.card.warnings.iter();
-    let own = own.filter(|warning| !card.warnings.contains(warning));
+    let own = earlier.card.warnings.iter().filter(|warning| !card.warnings.contains(warning));
     let own = Vec::from_iter(own.map(|warning| format!("in the earlier period, {warning}")));
     card.warnings.extend(own);
     if down.iter().chain(&across).any(|one| one.is_unequal) {
@@ -117,11 +115,13 @@ fn matched(
 
 /// Warns about the entries of the earlier period that are not shown, such as the last days of a longer month.
 fn unmatched(earlier: &Axis, matches: &[Match], noun: &str) -> Option<String> {
-    let shown = matches.iter().filter_map(|one| match one.earlier {
-        Place::At(at) => Some(at),
-        _ => None,
-    });
-    let shown: BTreeSet<usize> = shown.collect();
+    let shown: BTreeSet<usize> = matches
+        .iter()
+        .filter_map(|one| match one.earlier {
+            Place::At(at) => Some(at),
+            _ => None,
+        })
+        .collect();
     let remainder = earlier.keys().position(Key::is_remainder);
     if remainder.is_some_and(|at| !shown.contains(&at)) {
         return Some(format!(

@@ -13,8 +13,8 @@ const CUT_OFF: &str = "events outside the period are ignored, so this card and i
 
 /// `reported` are the warnings of the card's report.
 pub(super) fn add(table: &mut Table, plan: &Plan, reported: Vec<WarningRow>) {
-    let mut cells = table.cells.iter().flatten();
-    let is_empty = cells.all(|cell| cell.records.is_none() && cell.base.is_none());
+    let is_empty =
+        table.cells.iter().flatten().all(|cell| cell.records.is_none() && cell.base.is_none());
     let card = &mut table.card;
     let filters = &plan.setting.filters;
     for warning in reported {

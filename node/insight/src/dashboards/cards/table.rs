@@ -117,9 +117,10 @@ impl Table {
         (rows, columns): (Vec<Key>, Vec<Key>),
         empty: Vec<CardCell>,
     ) -> Table {
-        let parts = std::mem::take(&mut card.rows).into_iter();
-        let parts = parts.map(|row| (row.heading.unwrap_or_default(), row.cells));
-        let (headings, cells): (Vec<CardHeading>, _) = parts.unzip();
+        let (headings, cells): (Vec<CardHeading>, _) = std::mem::take(&mut card.rows)
+            .into_iter()
+            .map(|row| (row.heading.unwrap_or_default(), row.cells))
+            .unzip();
         let columns = columns.into_iter().zip(std::mem::take(&mut card.columns));
         Table {
             card,

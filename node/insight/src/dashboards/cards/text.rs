@@ -29,8 +29,7 @@ pub(in crate::dashboards) fn format(card: &mut CardResult, kind: Kind, unit: &Un
                     cell.set_unit(kind);
                 }
                 values.add(cell);
-                let each = terms.iter_mut().zip(&cell.terms);
-                each.for_each(|(values, term)| values.add(term));
+                terms.iter_mut().zip(&cell.terms).for_each(|(values, term)| values.add(term));
             });
         }
     }
@@ -60,8 +59,10 @@ pub(in crate::dashboards) fn format(card: &mut CardResult, kind: Kind, unit: &Un
         for (cell, format) in row.cells.iter_mut().zip(&formats) {
             both_periods(cell, |cell| {
                 set_text(cell, (!is_plain).then_some(format));
-                let each = cell.terms.iter_mut().zip(&of_terms);
-                each.for_each(|(term, format)| set_text(term, Some(format)));
+                cell.terms
+                    .iter_mut()
+                    .zip(&of_terms)
+                    .for_each(|(term, format)| set_text(term, Some(format)));
             });
             cell.change_text = change(cell, format).unwrap_or_default();
         }

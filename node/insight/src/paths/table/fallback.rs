@@ -63,9 +63,10 @@ impl Fallback {
             let rows = record(&mut records, links.hash, &key.name, &key.value);
             links.linked.iter().for_each(|hash| Row::Linked(*hash).write(rows));
         }
-        let signals = std::mem::take(&mut shard.signals).into_iter();
-        let changes: BTreeMap<u64, _> =
-            signals.map(|record| (record.hash, record.changes)).collect();
+        let changes: BTreeMap<u64, _> = std::mem::take(&mut shard.signals)
+            .into_iter()
+            .map(|record| (record.hash, record.changes))
+            .collect();
         shard.types.push(self.journey.clone());
         for trace in std::mem::take(&mut shard.customers) {
             let rows = record(&mut records, trace.hash, &trace.identifier, &trace.customer);

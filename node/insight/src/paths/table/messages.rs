@@ -71,11 +71,12 @@ pub(super) fn rows(mut events: Vec<v1::MessageEvent>, workspace: &WorkspaceView)
 /// The fields that say which message an event is about. They come from the version that sent it, which never changes.
 fn identity(event: &v1::MessageRecord, workspace: &WorkspaceView) -> Vec<(&'static str, String)> {
     let journey = workspace.journeys.get(&event.journey);
-    let named = journey.and_then(|journey| stage_and_label(journey, event.version, &event.place));
-    let (stage, message) = named.unwrap_or_else(|| match event.template.as_str() {
-        "" => (String::new(), event.place.clone()),
-        template => (String::new(), template.to_owned()),
-    });
+    let (stage, message) = journey
+        .and_then(|journey| stage_and_label(journey, event.version, &event.place))
+        .unwrap_or_else(|| match event.template.as_str() {
+            "" => (String::new(), event.place.clone()),
+            template => (String::new(), template.to_owned()),
+        });
     let broadcast = broadcast::of_journey(&event.journey).unwrap_or_default();
     let mut fields = vec![
         ("journey", event.journey.clone()),

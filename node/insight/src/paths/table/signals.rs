@@ -213,8 +213,9 @@ impl<'a> Naming<'a> {
             kind = format!("{kind}+{transition}").into();
         }
         let holds = |stage: u32| {
-            let mut all = self.conditions.iter();
-            all.any(|&(other, index)| other == stage && text(index) == Some("true"))
+            self.conditions
+                .iter()
+                .any(|&(other, index)| other == stage && text(index) == Some("true"))
         };
         let marks = self.source.marks.as_ref();
         let marked = marks.and_then(|marks| match marks.marked(&kind, holds) {

@@ -46,8 +46,10 @@ impl Column {
             Property::Variable(name) => match query.variables.get(name) {
                 Some(text) => Column::of_expression(text),
                 None => {
-                    let versions = journey?.versions.values();
-                    let compiled = versions.filter_map(|version| version.compiled.as_ref().ok());
+                    let compiled = journey?
+                        .versions
+                        .values()
+                        .filter_map(|version| version.compiled.as_ref().ok());
                     let mut variables = compiled.flat_map(|compiled| &compiled.variables);
                     Column::Variable(variables.find(|v| v.name == *name)?.name.clone())
                 }
@@ -203,8 +205,7 @@ impl Needs {
 
     /// Whether a shard can read all of it in one pass.
     pub fn fits(&self) -> bool {
-        let all = self.columns.iter();
-        let conditions = all.filter(|c| matches!(c, Column::Condition(..))).count();
+        let conditions = self.columns.iter().filter(|c| matches!(c, Column::Condition(..))).count();
         conditions <= COLUMNS && self.columns.len() - conditions <= COLUMNS
     }
 

@@ -62,8 +62,7 @@ pub(in crate::hooks) async fn replay(
 ) -> Result<v1::ReplayHookEventsResponse, Status> {
     let space = workspace(&request.workspace)?;
     let by = actor(&request.actor)?;
-    let committed = api.catalog.await_committed(call.until).await;
-    committed.map_err(not_changed)?;
+    api.catalog.await_committed(call.until).await.map_err(not_changed)?;
     let (_, hook) = api.found(space, &request.name)?;
     let settings = definition(&hook);
     let mut intake = Intake::new(api.clone(), hook, settings);
@@ -105,8 +104,7 @@ pub(in crate::hooks) async fn replay(
         Box::pin(forecast::describe(&intake, call, &signals, &mut response)).await?;
     } else {
         let prepare = |_: &CatalogState| Ok(Some(catalog_change(change)));
-        let changed = api.catalog.change_unviewed(by, call.left(), prepare);
-        changed.await.map_err(not_changed)?;
+        api.catalog.change_unviewed(by, call.left(), prepare).await.map_err(not_changed)?;
     }
     if response.failed > 0 && !call.caller.may_see_quotes(&api.catalog.access(), space) {
         response.reasons = vec![quotes::HIDDEN.to_owned()];
@@ -213,8 +211,8 @@ async fn map(intake: &Intake, kept: &KeptRequest) -> Result<Items, Refusal> {
             return Ok(pointer_items(&settings, &request, &id)?);
         }
         let newer = || outdated::newer_document(&api, &hook, document);
-        let documents = api.deliveries.definition(&hook, document, newer);
-        let documents = documents.map_err(Refusal::unavailable)?;
+        let documents =
+            api.deliveries.definition(&hook, document, newer).map_err(Refusal::unavailable)?;
         Ok(documents.items(&settings.name, &Scope::of(&request)?, &id)?)
     })
     .await
@@ -226,8 +224,7 @@ async fn replay_request(
     kept: &mut KeptRequest,
     unsent: Option<&mut Vec<v1::Signal>>,
 ) -> Result<Vec<Fate>, String> {
-    let mapped = map(intake, kept).await;
-    let mut items = mapped.map_err(|refusal| refusal.message().to_owned())?;
+    let mut items = map(intake, kept).await.map_err(|refusal| refusal.message().to_owned())?;
     let count = items.items.len() as u32;
     if count != kept.events {
         if kept.any_sent {
@@ -235,8 +232,9 @@ async fn replay_request(
         }
         (kept.events, kept.dropped) = (count, (0..count).collect());
     }
-    let numbered = (0u32..).zip(std::mem::take(&mut items.items));
-    let wanted = numbered.filter(|(index, _)| kept.dropped.binary_search(index).is_ok());
+    let wanted = (0u32..)
+        .zip(std::mem::take(&mut items.items))
+        .filter(|(index, _)| kept.dropped.binary_search(index).is_ok());
     items.items = wanted.map(|(_, item)| item).collect();
     for item in &mut items.items {
         if let Ok(event) = &mut item.event {
@@ -247,8 +245,7 @@ async fn replay_request(
         let each = items.items.into_iter();
         return Ok(each.map(|item| rehearse(intake, item, unsent)).collect());
     }
-    let delivered = intake.replay(items).await;
-    let results = delivered.map_err(|r| r.message().to_owned())?.results;
+    let results = intake.replay(items).await.map_err(|r| r.message().to_owned())?.results;
     kept.any_sent |= results.iter().any(EventResult::may_have_been_sent);
     let fates: Vec<Fate> = results.into_iter().map(Fate::from).collect();
     let mut has_failed = fates.iter().map(|fate| matches!(fate, Fate::Failed(_)));

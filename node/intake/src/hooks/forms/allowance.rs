@@ -74,8 +74,11 @@ impl Allowances {
         }
         let mut counted = Vec::new();
         for limit in limits {
-            let live = all.get(&limit.key).filter(|(_, until)| *until > now);
-            let (count, until) = live.copied().unwrap_or((0, now + limit.period));
+            let (count, until) = all
+                .get(&limit.key)
+                .filter(|(_, until)| *until > now)
+                .copied()
+                .unwrap_or((0, now + limit.period));
             if count >= limit.most {
                 return false;
             }

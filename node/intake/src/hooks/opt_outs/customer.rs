@@ -44,8 +44,8 @@ fn is_superseded(record: &Record, opt_out: &OptOut) -> bool {
 /// The addresses of a record that an opt-out covers.
 pub(super) fn addresses(record: &Record, opt_out: &OptOut) -> Vec<String> {
     let name = opt_out.channel.unwrap_or(EMAIL);
-    let identifiers = record.identifiers.iter().filter(|i| i.name == name);
-    let mut all: Vec<String> = identifiers.map(|i| i.value.clone()).collect();
+    let mut all: Vec<String> =
+        record.identifiers.iter().filter(|i| i.name == name).map(|i| i.value.clone()).collect();
     let is_bounce = opt_out.reason == Reason::HardBounce;
     if let Some((Kind::String(address), since)) = attribute(record, name)
         && !address.trim().is_empty()
@@ -209,8 +209,11 @@ impl Recorder<'_> {
                 let page = customers.list(CallContext::internal(), request.clone());
                 let page = Box::pin(page).await?;
                 // The search also finds longer values that contain this one.
-                let carriers = page.customers.into_iter().map(|found| found.identifiers);
-                let carriers = carriers.filter(|identifiers| identifiers.contains(wanted));
+                let carriers = page
+                    .customers
+                    .into_iter()
+                    .map(|found| found.identifiers)
+                    .filter(|identifiers| identifiers.contains(wanted));
                 let keys = Vec::from_iter(carriers.filter_map(|all| all.into_iter().next()));
                 // These customers are unsubscribed even if a later page fails.
                 addresses.extend(self.apply_to(&keys, opt_out).await?.unwrap_or_default());
@@ -236,13 +239,13 @@ impl Recorder<'_> {
             (Reason::Unsubscribed, true_since(&record, UNSUBSCRIBED)),
             (Reason::HardBounce, bounced),
         ];
-        let marks = marks.into_iter().filter(|(_, time)| time.is_some());
-        let opt_outs = marks.map(|(reason, time)| OptOut {
-            reason,
-            time,
-            address: Some(arrival.address.clone()),
-            ..OptOut::default()
-        });
+        let opt_outs =
+            marks.into_iter().filter(|(_, time)| time.is_some()).map(|(reason, time)| OptOut {
+                reason,
+                time,
+                address: Some(arrival.address.clone()),
+                ..OptOut::default()
+            });
         Ok(opt_outs.map(|one| (arrival.index, one)).collect())
     }
 }

@@ -50,8 +50,7 @@ async fn apply(
     api.require(Feature::HookData)?;
     let mut routes = Vec::new();
     if !change.wait.is_empty() {
-        let committed = api.catalog.await_committed(call.until).await;
-        committed.map_err(not_changed)?;
+        api.catalog.await_committed(call.until).await.map_err(not_changed)?;
         let state = api.catalog.state();
         let data = state.hook_data.get(&change.workspace, &change.hook);
         change.wait.retain(|event| {
@@ -66,8 +65,7 @@ async fn apply(
         });
     }
     if !(change.links.is_empty() && change.wait.is_empty() && change.drop.is_empty()) {
-        let changed = api.catalog.change_hook_data(change, call.until).await;
-        changed.map_err(not_changed)?;
+        api.catalog.change_hook_data(change, call.until).await.map_err(not_changed)?;
         api.deliveries.data_changed.notify_one();
     }
     Ok(HookRoutes { routes })

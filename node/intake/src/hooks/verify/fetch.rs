@@ -127,8 +127,7 @@ pub(super) async fn get(fetcher: Fetcher<'_>, url: &str) -> Result<Vec<u8>, Stri
     let url = reqwest::Url::parse(url).map_err(|error| error.to_string())?;
     let client = fetcher.api.endpoints.client(fetcher.workspace, &url)?;
     let describe = |error: reqwest::Error| error.without_url().to_string();
-    let response = client.get(url).timeout(FETCH_TIMEOUT).send().await;
-    let mut response = response.map_err(describe)?;
+    let mut response = client.get(url).timeout(FETCH_TIMEOUT).send().await.map_err(describe)?;
     if !response.status().is_success() {
         return Err(format!("the server returned {}", response.status()));
     }

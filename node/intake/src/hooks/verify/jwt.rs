@@ -23,8 +23,8 @@ fn key_set(body: &[u8]) -> Result<Vec<Value>, String> {
         keys: Vec<Value>,
     }
 
-    let document = serde_json::from_slice::<Document>(body);
-    let document = document.map_err(|_| "the response is not a JSON Web Key Set".to_owned())?;
+    let document = serde_json::from_slice::<Document>(body)
+        .map_err(|_| "the response is not a JSON Web Key Set".to_owned())?;
     Ok(document.keys)
 }
 
@@ -46,8 +46,8 @@ pub(super) async fn verify(
             let id = token.header.get("kid").and_then(Value::as_str);
             let matches = |key: &Value| id.is_none_or(|id| key["kid"] == id);
             let sets = &fetcher.api.deliveries.key_sets.jwks;
-            let keys = sets.keys(fetcher, url, key_set, matches).await;
-            let keys = keys.map_err(Refusal::unavailable)?;
+            let keys =
+                sets.keys(fetcher, url, key_set, matches).await.map_err(Refusal::unavailable)?;
             keys.iter().any(|key| token.is_signed_with_key(key))
         }
         _ => false,
@@ -63,8 +63,7 @@ pub(super) async fn verify(
     {
         *start = Value::Number(seconds);
     }
-    let lifetime = token.check_lifetime(now as f64 / 1e6, START_SKEW);
-    lifetime.map_err(|why| invalid(&why))?;
+    token.check_lifetime(now as f64 / 1e6, START_SKEW).map_err(|why| invalid(&why))?;
     for (name, expected) in claims {
         let found = token.claims.get(name).unwrap_or(&Value::Null);
         let values = found.as_array().map_or(std::slice::from_ref(found), Vec::as_slice);

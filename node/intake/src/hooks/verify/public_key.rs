@@ -32,8 +32,11 @@ impl Kind {
 /// The keys of one kind in a text, in the form that `ring` takes. During a rotation, it may have both PEM blocks and bare keys.
 pub(super) fn parse(text: &str, kind: Kind) -> Vec<Vec<u8>> {
     let (blocks, rest) = pasted_keys::read(text);
-    let keys = blocks.iter().filter_map(|block| from_der(block.contents(), kind));
-    keys.chain(rest.into_iter().flat_map(|text| bare_keys(text, kind))).collect()
+    blocks
+        .iter()
+        .filter_map(|block| from_der(block.contents(), kind))
+        .chain(rest.into_iter().flat_map(|text| bare_keys(text, kind)))
+        .collect()
 }
 
 /// Reads one key per line, or one key in wrapped base64.

@@ -55,8 +55,10 @@ impl Envelope {
             ("TopicArn", Some(self.topic_arn.as_str())),
             ("Type", Some(self.r#type.into())),
         ];
-        let lines = fields.into_iter();
-        lines.filter_map(|(name, value)| Some(format!("{name}\n{}\n", value?))).collect()
+        fields
+            .into_iter()
+            .filter_map(|(name, value)| Some(format!("{name}\n{}\n", value?)))
+            .collect()
     }
 }
 
@@ -72,8 +74,8 @@ fn is_certificate_url(url: &str, service: &str) -> bool {
 
 fn certificate_key(body: &[u8]) -> Result<Vec<Vec<u8>>, String> {
     // Any further certificates belong to the issuers of the first.
-    let first = pem::parse(body).ok();
-    let key = first.and_then(|block| public_key::from_der(block.contents(), Kind::Rsa));
+    let key =
+        pem::parse(body).ok().and_then(|block| public_key::from_der(block.contents(), Kind::Rsa));
     Ok(vec![key.ok_or("the response is not an RSA certificate")?])
 }
 

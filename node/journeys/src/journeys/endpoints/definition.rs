@@ -48,9 +48,10 @@ async fn parse(text: String) -> Result<Definition, Status> {
     if text.is_empty() {
         return Ok(Definition::default());
     }
-    let parsed = tokio::task::spawn_blocking(move || Definition::parse(&text)).await;
-    let parsed = parsed.map_err(|e| with_reason(Code::Internal, "internal", e.to_string()))?;
-    let definition = parsed.map_err(|why| errors::invalid_field("endpoint.definition", why))?;
+    let definition = tokio::task::spawn_blocking(move || Definition::parse(&text))
+        .await
+        .map_err(|e| with_reason(Code::Internal, "internal", e.to_string()))?
+        .map_err(|why| errors::invalid_field("endpoint.definition", why))?;
     if let Some(Auth::OAuth2(oauth)) = &definition.auth {
         validate_url(TOKEN_URL, &oauth.token_url)?;
     }
@@ -67,8 +68,8 @@ pub async fn prepare(
     let mut endpoint = given.ok_or_else(|| errors::invalid_field("endpoint", "it is missing"))?;
     let view = api.catalog.newest();
     let workspace = view.workspace(space);
-    let stored = workspace.and_then(|w| w.endpoints.get(&endpoint.name));
-    let stored = stored.cloned().unwrap_or_default();
+    let stored =
+        workspace.and_then(|w| w.endpoints.get(&endpoint.name)).cloned().unwrap_or_default();
     let before = workspace.and_then(|w| w.definitions.get(&endpoint.name));
     // Older scripts know nothing of definitions, and must not strip an endpoint of its authentication.
     if endpoint.definition.is_empty() {
@@ -110,8 +111,10 @@ pub async fn prepare(
         warnings.extend(problem.map(|why| format!("{why}; requests will fail until then")));
     }
     for (field, url) in destinations(&endpoint, &definition) {
-        let allowed = api.endpoints.check_destination(space, &url);
-        let allowed = allowed.map_err(|why| errors::invalid_field(field, why))?;
+        let allowed = api
+            .endpoints
+            .check_destination(space, &url)
+            .map_err(|why| errors::invalid_field(field, why))?;
         warnings.extend(allowed.and_then(|allowed| allowed.doubt(&url)));
     }
     let is_signed = |e: &v1::Endpoint| !e.secret_env.is_empty() || !e.secret_file.is_empty();
@@ -137,8 +140,7 @@ pub fn destinations(
     if let Some(Auth::OAuth2(oauth)) = &definition.auth {
         urls.push((TOKEN_URL, &oauth.token_url));
     }
-    let urls = urls.into_iter();
-    urls.filter_map(|(field, url)| Some((field, url.parse().ok()?))).collect()
+    urls.into_iter().filter_map(|(field, url)| Some((field, url.parse().ok()?))).collect()
 }
 
 /// The given credentials, with the stored ones that are still needed.

@@ -39,8 +39,7 @@ fn not_sent(why: impl std::fmt::Display) -> Status {
 }
 
 fn find<'a>(view: &'a View, space: &str, name: &str) -> Result<&'a v1::Endpoint, Status> {
-    let found = view.workspace(space).and_then(|w| w.endpoints.get(name));
-    found.ok_or_else(|| {
+    view.workspace(space).and_then(|w| w.endpoints.get(name)).ok_or_else(|| {
         let name = short(name);
         let text = format!("there is no endpoint {name}; `sojourn endpoint list` shows them");
         with_reason(Code::NotFound, "not_found", text)
@@ -112,8 +111,7 @@ impl EndpointsService {
         let view = self.api.catalog.newest();
         let endpoint = find(&view, space, &request.endpoint)?;
         let trial = self.trial(space, endpoint, &request)?;
-        let turn = self.turns.try_acquire();
-        let _turn = turn.map_err(|_| overloaded("overloaded_trials", RETRY))?;
+        let _turn = self.turns.try_acquire().map_err(|_| overloaded("overloaded_trials", RETRY))?;
         if self.api.topology.is_suspended() {
             let why = "the cluster was restored and is suspended until you run `sojourn cluster begin-restored`";
             return Err(not_sent(why));
@@ -123,9 +121,10 @@ impl EndpointsService {
         }
         let mut who = Subscriber::default();
         who.addresses.extend(trial.recipients().map_err(not_sent)?);
-        let listing = self.api.actions.authority.listing(space, who, false).await;
-        let listing = listing
-            .map_err(|why| not_sent(format_args!("the suppression list cannot be read: {why}")))?;
+        let listing =
+            self.api.actions.authority.listing(space, who, false).await.map_err(|why| {
+                not_sent(format_args!("the suppression list cannot be read: {why}"))
+            })?;
         if let Some(v1::Suppression { address, .. }) = listing.entries.first() {
             return Err(not_sent(format_args!("{address} is on the suppression list")));
         }

@@ -31,8 +31,7 @@ fn decode<M: Message + Default>(response: &[u8]) -> M {
 }
 
 fn keys<T>(rows: &[T], key: impl Fn(&T) -> Option<&v1::Identifier>) -> Vec<u64> {
-    let keys = rows.iter().filter_map(key);
-    keys.map(|key| xxh3_64(key.value.as_bytes())).collect()
+    rows.iter().filter_map(key).map(|key| xxh3_64(key.value.as_bytes())).collect()
 }
 
 fn in_report(response: &v1::PathReportResponse) -> Vec<u64> {
@@ -41,9 +40,13 @@ fn in_report(response: &v1::PathReportResponse) -> Vec<u64> {
         return Vec::new();
     }
     let Report { cases, journeys } = serde_json::from_str(text).unwrap_or_default();
-    let names = cases.cases.into_iter().map(|row| row.case);
-    let names = names.chain(journeys.into_keys());
-    names.map(|name| xxh3_64(name.as_bytes())).collect()
+    cases
+        .cases
+        .into_iter()
+        .map(|row| row.case)
+        .chain(journeys.into_keys())
+        .map(|name| xxh3_64(name.as_bytes()))
+        .collect()
 }
 
 /// Hashes of the keys or addresses in the encoded response of the RPC `path`.
@@ -80,13 +83,11 @@ pub(super) fn customers(path: &str, response: &[u8]) -> Vec<u64> {
         rpc::paths::Report::PATH => in_report(&decode(response)),
         rpc::paths::Reports::PATH => {
             let page: v1::PathReportsResponse = decode(response);
-            let reports = page.results.iter().flat_map(|one| &one.response);
-            reports.flat_map(in_report).collect()
+            page.results.iter().flat_map(|one| &one.response).flat_map(in_report).collect()
         }
         rpc::suppressions::List::PATH => {
             let page: v1::ListSuppressionsResponse = decode(response);
-            let entries = page.suppressions.iter();
-            entries.map(|row| xxh3_64(row.address.as_bytes())).collect()
+            page.suppressions.iter().map(|row| xxh3_64(row.address.as_bytes())).collect()
         }
         rpc::tasks::List::PATH => {
             let page: v1::ListTasksResponse = decode(response);

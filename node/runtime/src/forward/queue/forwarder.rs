@@ -342,8 +342,11 @@ impl Forwarder {
         }
         let again = Some(now + AGAIN);
         let shard = self.queue.shards.of(customer.hash);
-        let left_behind = self.queue.shards.local(shard);
-        let left_behind = left_behind.is_some_and(|shard| shard.customers.is_left_behind(customer));
+        let left_behind = self
+            .queue
+            .shards
+            .local(shard)
+            .is_some_and(|shard| shard.customers.is_left_behind(customer));
         // Requests that were left behind are returned just before the flag clears, so they may still be in the channel.
         if left_behind || queue.left_behind {
             queue.left_behind = left_behind;

@@ -28,8 +28,10 @@ pub fn response(status: &Status) -> Response {
             headers.insert(header::WWW_AUTHENTICATE, HeaderValue::from_static("Bearer"));
         }
         Code::ResourceExhausted | Code::Unavailable | Code::DeadlineExceeded => {
-            let delay = details.retry_info().and_then(|info| info.retry_delay);
-            let seconds = delay.map_or(0, |d| d.as_secs() + u64::from(d.subsec_nanos() > 0));
+            let seconds = details
+                .retry_info()
+                .and_then(|info| info.retry_delay)
+                .map_or(0, |d| d.as_secs() + u64::from(d.subsec_nanos() > 0));
             headers.insert(header::RETRY_AFTER, HeaderValue::from(seconds.max(1)));
         }
         _ => {}

@@ -199,8 +199,8 @@ fn described(mut schema: Value, description: String) -> Value {
 /// The comments above and after a definition, on one line.
 pub(super) fn comment(file: &FileDescriptor, path: &[i32]) -> String {
     let source = file.file_descriptor_proto().source_code_info.as_ref();
-    let location = source.and_then(|source| source.location.iter().find(|l| l.path == path));
-    let comments = location.map(|l| [l.leading_comments(), l.trailing_comments()]);
-    let words = (comments.into_iter().flatten()).flat_map(str::split_whitespace);
-    words.collect::<Vec<_>>().join(" ")
+    let comments = source
+        .and_then(|source| source.location.iter().find(|l| l.path == path))
+        .map(|l| [l.leading_comments(), l.trailing_comments()]);
+    (comments.into_iter().flatten()).flat_map(str::split_whitespace).collect::<Vec<_>>().join(" ")
 }

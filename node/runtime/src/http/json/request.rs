@@ -164,8 +164,9 @@ impl Reader {
             Kind::Double => Value::F64(parse(json, "a number")?),
             Kind::Float => Value::F32(parse(json, "a number")?),
             Kind::Bytes => {
-                let bytes = BASE64_STANDARD.decode(parse::<String>(json, "a base64 string")?);
-                let bytes = bytes.map_err(|_| Invalid::new("expected a base64 string"))?;
+                let bytes = BASE64_STANDARD
+                    .decode(parse::<String>(json, "a base64 string")?)
+                    .map_err(|_| Invalid::new("expected a base64 string"))?;
                 Value::Bytes(bytes.into())
             }
             _ => integer(&kind, json.get().trim_matches('"'))?,

@@ -63,8 +63,8 @@ impl Operations {
 }
 
 fn describe(rules: &[(&'static str, Rule)]) -> BTreeMap<String, Operation> {
-    let pool = DescriptorPool::decode(sojourn_proto::DESCRIPTORS);
-    let pool = pool.expect("the build script compiled these descriptors");
+    let pool = DescriptorPool::decode(sojourn_proto::DESCRIPTORS)
+        .expect("the build script compiled these descriptors");
     let unary = rules.iter().filter_map(|&(grpc_path, rule)| {
         let (service, name) = grpc_path.strip_prefix('/')?.split_once('/')?;
         let service = pool.get_service_by_name(service)?;
@@ -98,8 +98,9 @@ pub fn closest<S: AsRef<str>>(given: &str, known: impl Iterator<Item = S>) -> Op
         return None;
     }
     let given = given.to_lowercase();
-    let scored = known.map(|name| (strsim::osa_distance(name.as_ref(), &given), name));
-    let (edits, name) = scored.min_by_key(|(edits, _)| *edits)?;
+    let (edits, name) = known
+        .map(|name| (strsim::osa_distance(name.as_ref(), &given), name))
+        .min_by_key(|(edits, _)| *edits)?;
     (edits <= MAX_EDITS && edits <= given.len() / 2).then_some(name)
 }
 
@@ -123,8 +124,10 @@ mod tests {
     #[test]
     fn bytes_fields_that_are_documented_as_json_appear_as_json() {
         let pool = DescriptorPool::decode(sojourn_proto::DESCRIPTORS).unwrap();
-        let public = pool.all_messages().filter(|message| message.package_name() == "sojourn.v1");
-        let fields = public.flat_map(|message| message.fields().collect::<Vec<_>>());
+        let fields = pool
+            .all_messages()
+            .filter(|message| message.package_name() == "sojourn.v1")
+            .flat_map(|message| message.fields().collect::<Vec<_>>());
         let mut listed = 0;
         for field in fields.filter(|field| field.kind() == Kind::Bytes) {
             let comment = comment(&field.parent_file(), field.path());

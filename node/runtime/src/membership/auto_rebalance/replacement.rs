@@ -10,8 +10,7 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 fn voters(cluster: &ClusterState) -> impl Iterator<Item = &Vec<NodeId>> {
-    let shards = cluster.layout.iter().flat_map(|layout| &layout.shards);
-    shards.map(|shard| &shard.voters)
+    cluster.layout.iter().flat_map(|layout| &layout.shards).map(|shard| &shard.voters)
 }
 
 fn holds_replicas(cluster: &ClusterState, node: NodeId) -> bool {

@@ -97,8 +97,8 @@ fn only_a_newcomer_at_the_same_address_shortens_the_delay() {
         cluster.nodes.get_mut(&at_address).expect("a node").peer = "pod-1:7412".into();
         let away = BTreeMap::from_iter(away);
         let reachable = (1..=6).filter(|node| !away.contains_key(node)).collect();
-        let removed = to_remove(&cluster, &reachable, &away);
-        let removed: Vec<u64> = removed.into_iter().map(|(node, _)| node).collect();
+        let removed: Vec<u64> =
+            to_remove(&cluster, &reachable, &away).into_iter().map(|(node, _)| node).collect();
         assert_eq!(removed, expected, "{at_address}, {away:?}");
     }
 }

@@ -92,8 +92,7 @@ fn one_that_runs_and_holds_replicas_is_removed_only_by_force() {
     let voters = BTreeSet::from([1]);
     let away = BTreeMap::from([(2, "no answer".to_owned())]);
     let unused = |node| [wish(Kind::RemoveUnused(node))];
-    let refused = plan(&four, &unused(2), &none, &voters).err();
-    let refused = refused.unwrap_or_default();
+    let refused = plan(&four, &unused(2), &none, &voters).err().unwrap_or_default();
     assert!(
         refused.starts_with("node 2 (host2) is running and holds 2 replicas: drain it first")
             && refused.contains("--force"),

@@ -126,8 +126,7 @@ fn past(customer: u64) -> Vec<Step> {
 
 /// The total of all orders in [`history`].
 pub(super) fn revenue(customers: u64) -> usize {
-    let orders = (0..customers).flat_map(past).filter(|step| step.kind == ORDER);
-    orders.map(|step| step.price()).sum()
+    (0..customers).flat_map(past).filter(|step| step.kind == ORDER).map(|step| step.price()).sum()
 }
 
 /// The signals that import every customer's past.

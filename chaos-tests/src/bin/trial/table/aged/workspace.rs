@@ -93,7 +93,9 @@ async fn install_demo(setup: &Setup, data: &Path) -> Result<()> {
 /// The number of records that are not in memory.
 pub(super) async fn evicted(server: &Server) -> Result<f64> {
     let (_, metrics) = server.http("/metrics").await?;
-    let lines = metrics.lines().filter(|line| line.starts_with("sojourn_customers_evicted"));
-    let values = lines.filter_map(|line| line.rsplit(' ').next()?.parse::<f64>().ok());
+    let values = metrics
+        .lines()
+        .filter(|line| line.starts_with("sojourn_customers_evicted"))
+        .filter_map(|line| line.rsplit(' ').next()?.parse::<f64>().ok());
     values.reduce(|a, b| a + b).context("the metrics lack the number of evicted customers")
 }

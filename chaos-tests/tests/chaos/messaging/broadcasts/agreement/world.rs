@@ -62,8 +62,7 @@ pub async fn agrees(
         last = read().await?;
         Ok((last == expected).then_some(()))
     });
-    let agreed = agreed.await;
-    agreed.with_context(|| format!("expected {expected:?}, found {last:?}"))
+    agreed.await.with_context(|| format!("expected {expected:?}, found {last:?}"))
 }
 
 impl World {
@@ -207,8 +206,10 @@ impl World {
         let result =
             self.cli.json(&words(&format!("dashboard run --file {}", file.display()))).await?;
         let card = &result["cards"][0];
-        let mut rows = card["rows"].as_array().into_iter().flatten();
-        let row = rows
+        let row = card["rows"]
+            .as_array()
+            .into_iter()
+            .flatten()
             .find(|row| row["heading"].to_string().contains(label))
             .with_context(|| card.to_string())?;
         let columns = card["columns"].as_array().into_iter().flatten().enumerate();

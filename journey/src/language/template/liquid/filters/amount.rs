@@ -12,8 +12,10 @@ const MAX_DECIMALS: u8 = 20;
 const DEFAULT_DECIMALS: u8 = 3;
 
 pub(super) fn decimals(value: &Value) -> Result<u8, String> {
-    let count = u8::try_from(values::integer(value)?).ok().filter(|count| *count <= MAX_DECIMALS);
-    count.ok_or_else(|| format!("takes 0 to {MAX_DECIMALS} decimals"))
+    u8::try_from(values::integer(value)?)
+        .ok()
+        .filter(|count| *count <= MAX_DECIMALS)
+        .ok_or_else(|| format!("takes 0 to {MAX_DECIMALS} decimals"))
 }
 
 pub(super) fn currency(code: &str) -> Result<String, String> {

@@ -104,8 +104,12 @@ fn edits(filter: &str, a: &Arguments<'_>, result: &str) -> Option<Vec<Edit>> {
             edits
         }
         "truncate" | "truncatewords" => {
-            let same = text.chars().zip(result.chars()).take_while(|(a, b)| a == b);
-            let kept: usize = same.map(|(c, _)| c.len_utf8()).sum();
+            let kept: usize = text
+                .chars()
+                .zip(result.chars())
+                .take_while(|(a, b)| a == b)
+                .map(|(c, _)| c.len_utf8())
+                .sum();
             let ending = a.text_or(1, "...");
             match &result[kept..] {
                 "" if kept == text.len() => Vec::new(),

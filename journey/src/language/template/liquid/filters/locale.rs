@@ -46,9 +46,13 @@ impl Locale {
 
     /// The locale of a filter's `language`, or else of the reader.
     pub fn of(a: &Arguments<'_>) -> Locale {
-        let named = a.option.as_ref().and_then(|tag| language::normalize(&tag.to_text()));
-        let mut tags = named.into_iter().chain(a.base.languages_for(a.scope.customer));
-        tags.find_map(|tag| Locale::find(&tag)).unwrap_or(Locale::ENGLISH)
+        a.option
+            .as_ref()
+            .and_then(|tag| language::normalize(&tag.to_text()))
+            .into_iter()
+            .chain(a.base.languages_for(a.scope.customer))
+            .find_map(|tag| Locale::find(&tag))
+            .unwrap_or(Locale::ENGLISH)
     }
 
     /// The locale of a normalised tag. An unknown region falls back to the language's main region.

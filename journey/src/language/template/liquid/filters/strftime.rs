@@ -95,8 +95,9 @@ fn textual(time: &Zoned, code: char, locale: Locale, has_day: bool) -> Result<St
     let month = time.month() - 1;
     let weekday = time.weekday().to_sunday_zero_offset();
     let half = || {
-        let own = Some(name(locale.day_halves(), time.hour() / 12)).filter(|own| !own.is_empty());
-        own.unwrap_or_else(|| name(&["AM", "PM"], time.hour() / 12))
+        Some(name(locale.day_halves(), time.hour() / 12))
+            .filter(|own| !own.is_empty())
+            .unwrap_or_else(|| name(&["AM", "PM"], time.hour() / 12))
     };
     Ok(match code {
         'B' => {
