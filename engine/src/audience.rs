@@ -1,6 +1,6 @@
 //! Reads audiences on a shard's owner: counts, members, and customers' memberships under the current definitions.
 //!
-//! The rules are in [`sojourn_journey::audience`]. `actors::customer` decides the changes,
+//! The rules are in [`sojourn_journey::customers::audience`]. `actors::customer` decides the changes,
 //! [`crate::shard::audiences`] counts them, and `owner` re-evaluates records when a definition
 //! changes or time affects their memberships.
 
@@ -9,9 +9,9 @@ use crate::shard::context::ShardContext;
 use crate::shard::customer::CustomerState;
 use crate::shard::read::ReadError;
 use crate::shard::scan::{self, Detail};
-use sojourn_journey::audience::{Audiences, Fill, Key};
-use sojourn_journey::customer::Customer;
-use sojourn_journey::time::Time;
+use sojourn_journey::customers::audience::{Audiences, Fill, Key};
+use sojourn_journey::customers::customer::Customer;
+use sojourn_journey::data::time::Time;
 use std::collections::BTreeMap;
 
 /// One shard's share of a workspace's audiences.

@@ -48,7 +48,7 @@ mod there {
     use super::Bug;
     use crate::shard::customer::DecisionId;
     use parking_lot::Mutex;
-    use sojourn_journey::signal::Identifier;
+    use sojourn_journey::data::signal::Identifier;
     use std::cell::RefCell;
     use std::collections::BTreeMap;
     use std::sync::atomic::{AtomicU8, Ordering};
@@ -110,7 +110,7 @@ pub use there::{has, put_back};
 mod none {
     use super::Bug;
     use crate::shard::customer::DecisionId;
-    use sojourn_journey::signal::Identifier;
+    use sojourn_journey::data::signal::Identifier;
 
     pub(crate) const fn cache_pointer(_from: &Identifier, _to: &Identifier) {}
 

@@ -7,7 +7,7 @@
 pub mod trust;
 
 use parking_lot::RwLock;
-use sojourn_journey::time::{Span, Time};
+use sojourn_journey::data::time::{Span, Time};
 use std::fmt;
 use std::sync::atomic::{AtomicI64, AtomicUsize, Ordering::SeqCst};
 use std::sync::{Arc, LazyLock};

@@ -18,8 +18,8 @@ pub mod quotes;
 pub mod tombstone;
 
 use sha2::{Digest, Sha256};
-use sojourn_journey::identifier::customer_hash;
-use sojourn_journey::signal::Identifier;
+use sojourn_journey::data::identifier::customer_hash;
+use sojourn_journey::data::signal::Identifier;
 use sojourn_proto::v1;
 use std::fmt;
 

@@ -19,7 +19,7 @@ use crate::messages::{may_have_events, replay};
 use crate::shard::context::ShardContext;
 use crate::shard::decision::Decision;
 use crate::shard::read::{ReadError, Replica, decisions_at, records_while};
-use sojourn_journey::time::Time;
+use sojourn_journey::data::time::Time;
 use sojourn_proto::stored::{cause::Cause, link_step::Step};
 use sojourn_proto::v1;
 use std::collections::{BTreeMap, BTreeSet};

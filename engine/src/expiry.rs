@@ -20,11 +20,11 @@ use crate::shard::decision::Decision;
 use crate::shard::read::{ReadError, records_while};
 use crate::shard::state::ShardState;
 use crate::table::decision::Outline;
-use sojourn_journey::activity::Collector;
-use sojourn_journey::broadcast::ENROLLED;
-use sojourn_journey::identifier::ExecutionId;
-use sojourn_journey::notice::is_internal;
-use sojourn_journey::time::{Span, Time};
+use sojourn_journey::customers::activity::Collector;
+use sojourn_journey::customers::broadcast::ENROLLED;
+use sojourn_journey::customers::notice::is_internal;
+use sojourn_journey::data::identifier::ExecutionId;
+use sojourn_journey::data::time::{Span, Time};
 use sojourn_proto::stored::{self, cause::Cause, link_step::Step};
 use std::collections::BTreeSet;
 

@@ -31,7 +31,7 @@ mod unmatched;
 pub mod verify;
 pub mod waiting;
 
-use sojourn_journey::time::{Span, Time};
+use sojourn_journey::data::time::{Span, Time};
 
 pub use engine::Memory;
 pub use fault::Damaged;

@@ -1,7 +1,7 @@
 //! The engine's limits. Reaching one returns an error instead of blocking. The language's limits are in
 //! `sojourn_journey::limits`.
 
-use sojourn_journey::time::Span;
+use sojourn_journey::data::time::Span;
 use std::time::Duration;
 
 /// The maximum number of inputs in flight per node.

@@ -38,7 +38,7 @@ use futures::{FutureExt, StreamExt};
 use parking_lot::Mutex;
 use ractor::{Actor, ActorCell, ActorStatus};
 use sojourn_cluster::{Group, Role};
-use sojourn_journey::plan::JourneyState;
+use sojourn_journey::customers::plan::JourneyState;
 use sojourn_proto::stored;
 use std::collections::BTreeMap;
 use std::panic::AssertUnwindSafe;

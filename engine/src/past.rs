@@ -15,12 +15,14 @@ use crate::shard::context::ShardContext;
 use crate::shard::customer::CustomerState;
 use crate::shard::read::ReadError;
 use sojourn_cluster::Executor;
-use sojourn_journey::activity::{Activity, Collector, NO_DATA, Occurrences, Summary, Watchers};
-use sojourn_journey::audience::{Audiences, Fill};
-use sojourn_journey::customer::Customer;
+use sojourn_journey::customers::activity::{
+    Activity, Collector, NO_DATA, Occurrences, Summary, Watchers,
+};
+use sojourn_journey::customers::audience::{Audiences, Fill};
+use sojourn_journey::customers::customer::Customer;
+use sojourn_journey::data::signal::{Identifier, Signal};
+use sojourn_journey::data::time::{Span, Time};
 use sojourn_journey::feature::Feature;
-use sojourn_journey::signal::{Identifier, Signal};
-use sojourn_journey::time::{Span, Time};
 use sojourn_proto::stored::{PastPage, PastRequest};
 use std::collections::BTreeMap;
 use std::sync::Arc;

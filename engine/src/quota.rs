@@ -13,10 +13,10 @@ use crate::catalog::workspaces::is_closed;
 use jiff::Timestamp;
 use jiff::civil::Date;
 use jiff::tz::TimeZone;
-use sojourn_journey::action_kind::Destination;
-use sojourn_journey::execution::{Execution, Owed};
-use sojourn_journey::owed::{owes_release, ready};
-use sojourn_journey::time::{Span, Time};
+use sojourn_journey::data::time::{Span, Time};
+use sojourn_journey::executions::execution::{Execution, Owed};
+use sojourn_journey::executions::owed::{owes_release, ready};
+use sojourn_journey::language::action_kind::Destination;
 use sojourn_proto::v1;
 use std::sync::Arc;
 use std::time::Duration;
@@ -56,7 +56,7 @@ impl Allowance {
     pub fn new(record: &v1::Workspace, meters: &Meters) -> Allowance {
         Allowance {
             name: record.name.clone(),
-            zone: sojourn_journey::reading::zone(&record.time_zone).unwrap_or(TimeZone::UTC),
+            zone: sojourn_journey::data::reading::zone(&record.time_zone).unwrap_or(TimeZone::UTC),
             quotas: record.quotas.unwrap_or_default(),
             closed: is_closed(record),
             meter: meters.of(&record.name),

@@ -7,14 +7,14 @@ mod share;
 
 pub use permit::{InFlight, Permit};
 pub(crate) use share::Share;
-pub use sojourn_journey::turn::ExecutionKey;
+pub use sojourn_journey::customers::turn::ExecutionKey;
 
 use crate::convert::signal::{Checked, Violation, signal_from};
 use crate::linking::{Answer, Routing, Step};
-use sojourn_journey::decide::{AttemptResult, Command};
-use sojourn_journey::identifier::{ExecutionId, Origin};
-use sojourn_journey::signal::{Identifier, Signal};
-use sojourn_journey::turn::{self, Delivery};
+use sojourn_journey::customers::turn::{self, Delivery};
+use sojourn_journey::data::identifier::{ExecutionId, Origin};
+use sojourn_journey::data::signal::{Identifier, Signal};
+use sojourn_journey::executions::decide::{AttemptResult, Command};
 use sojourn_proto::v1;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
@@ -44,7 +44,7 @@ impl Drop for Request {
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CustomerKey {
-    /// See [`sojourn_journey::identifier::customer_hash`].
+    /// See [`sojourn_journey::data::identifier::customer_hash`].
     pub hash: u64,
     pub workspace: Arc<str>,
     /// The customer key.
@@ -60,7 +60,7 @@ impl std::hash::Hash for CustomerKey {
 impl CustomerKey {
     pub fn new(workspace: &str, key: Identifier) -> CustomerKey {
         CustomerKey {
-            hash: sojourn_journey::identifier::customer_hash(workspace, &key),
+            hash: sojourn_journey::data::identifier::customer_hash(workspace, &key),
             workspace: workspace.into(),
             key,
         }
@@ -128,7 +128,7 @@ pub enum Input {
     BackdateConsent,
     /// Expires old history. The listed executions were merged into another record and have ended
     /// there, so their timelines here can expire too.
-    Expire(Vec<sojourn_journey::identifier::ExecutionId>),
+    Expire(Vec<sojourn_journey::data::identifier::ExecutionId>),
 }
 
 impl Input {

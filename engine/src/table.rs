@@ -25,7 +25,7 @@ use messages::Messages;
 use prost::Message;
 use rows::{Row, SHARED, Values, put_value};
 use signals::Signals;
-use sojourn_journey::broadcast::{ENROLLED, of_journey};
+use sojourn_journey::customers::broadcast::{ENROLLED, of_journey};
 use sojourn_proto::v1::{self, table_column::Kind};
 use state::{Record, States};
 use std::time::Instant;

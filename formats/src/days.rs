@@ -13,8 +13,8 @@ use jiff::civil::{Date, DateTime, Time};
 use jiff::fmt::temporal::Pieces;
 use jiff::tz::TimeZone;
 use serde_json::{Map, Value};
-use sojourn_journey::reading;
-use sojourn_journey::value::Value as JourneyValue;
+use sojourn_journey::data::reading;
+use sojourn_journey::data::value::Value as JourneyValue;
 
 /// A year with a 29 February, which stands in for a missing one.
 const LEAP_YEAR: i16 = 2000;

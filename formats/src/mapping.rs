@@ -4,7 +4,7 @@ use super::{RowError, dates};
 use jiff::civil::DateTime;
 use jiff::tz::TimeZone;
 use jiff::{Timestamp, Zoned};
-use sojourn_journey::reading;
+use sojourn_journey::data::reading;
 use sojourn_sdk::Identifier;
 
 /// The format of an input file.

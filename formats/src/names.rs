@@ -3,7 +3,7 @@
 use super::notes::Notes;
 use super::{ReadSettings, RowError};
 use sha2::Digest as _;
-use sojourn_journey::identifier::is_name;
+use sojourn_journey::data::identifier::is_name;
 use sojourn_journey::limits::{RESERVED_APPLICATIONS, SIGNAL_ID_BYTES};
 use std::collections::{HashMap, HashSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};

@@ -1,8 +1,8 @@
 //! Groups rows by the person that they may belong to, once identifiers are linked.
 
-use sojourn_journey::identifier::customer_hash;
+use sojourn_journey::data::identifier::customer_hash;
+use sojourn_journey::data::signal::Identifier;
 use sojourn_journey::linking::Settings;
-use sojourn_journey::signal::Identifier;
 use sojourn_sdk::Signal;
 use std::collections::HashMap;
 

@@ -3,10 +3,10 @@
 
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
-use sojourn_journey::address::ADDRESSES;
-use sojourn_journey::document;
-use sojourn_journey::identifier::is_name;
-use sojourn_journey::signal::Identifier;
+use sojourn_journey::customers::address::ADDRESSES;
+use sojourn_journey::data::identifier::is_name;
+use sojourn_journey::data::signal::Identifier;
+use sojourn_journey::language::document;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
@@ -363,7 +363,8 @@ mod tests {
             let fill = |text: &str| preset.example_values().unwrap().fill(text).unwrap();
             if !preset.files.endpoint.is_empty() {
                 let text = fill(&preset.files.endpoint);
-                let endpoint = sojourn_journey::endpoint::Definition::parse(&text).unwrap();
+                let endpoint =
+                    sojourn_journey::language::endpoint::Definition::parse(&text).unwrap();
                 assert!(!endpoint.detects_opt_outs(), "{name}");
                 assert!(!endpoint.has_options(), "{name}");
             }

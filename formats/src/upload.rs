@@ -148,7 +148,7 @@ fn settings(mapping: &EventLogMapping, layout: &Layout) -> Result<ReadSettings, 
             return Err(format!("choose the column that {what}"));
         }
     }
-    sojourn_journey::signal::Identifier::new(&mapping.identifier, "x")?;
+    sojourn_journey::data::signal::Identifier::new(&mapping.identifier, "x")?;
     file.customer = vec![format!("{}={}", mapping.identifier, mapping.customer)];
     if needs_columns {
         file.r#type = given(&mapping.activity);

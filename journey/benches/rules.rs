@@ -2,16 +2,16 @@
 //! measures applying the events of the move.
 
 use criterion::{BatchSize, Criterion, criterion_group, criterion_main};
-use sojourn_journey::compile::{Journey, Known};
-use sojourn_journey::compiled::Compiled;
-use sojourn_journey::customer::Customer;
-use sojourn_journey::decide::{Input, Moment, decide};
-use sojourn_journey::enter::enter;
-use sojourn_journey::evolve::evolve;
-use sojourn_journey::execution::Execution;
-use sojourn_journey::signal::{Identifier, Signal};
-use sojourn_journey::time::Time;
-use sojourn_journey::value::Value;
+use sojourn_journey::customers::customer::Customer;
+use sojourn_journey::data::signal::{Identifier, Signal};
+use sojourn_journey::data::time::Time;
+use sojourn_journey::data::value::Value;
+use sojourn_journey::executions::decide::{Input, Moment, decide};
+use sojourn_journey::executions::enter::enter;
+use sojourn_journey::executions::evolve::evolve;
+use sojourn_journey::executions::execution::Execution;
+use sojourn_journey::language::compile::{Journey, Known};
+use sojourn_journey::language::compiled::Compiled;
 use std::collections::BTreeMap;
 use std::hint::black_box;
 

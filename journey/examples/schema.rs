@@ -3,5 +3,5 @@
 #![allow(clippy::print_stdout)] // printing is what it is for
 
 fn main() {
-    print!("{}", sojourn_journey::schema::text());
+    print!("{}", sojourn_journey::language::schema::text());
 }

@@ -5,30 +5,30 @@
 //!
 //! # A tour
 //!
-//! [`compile::Journey::compile`] turns a definition into a [`compiled::Compiled`] journey and locates every problem.
+//! [`language::compile::Journey::compile`] turns a definition into a [`language::compiled::Compiled`] journey and locates every problem.
 //! After that:
 //!
-//! - [`turn`] takes one input through one customer, using the next three steps;
-//! - [`plan::plan`] finds the executions that a signal reaches and the journeys that it enters;
-//! - [`enter::start`] and [`decide::decide`] turn an input and a state into events, without side effects;
-//! - [`evolve::evolve`] applies an event to a state without needing the definition, as replicas do;
-//! - [`owed::owed`] lists a state's pending timers and actions;
-//! - [`receipt::fate`] derives the signal's result from the events;
-//! - [`why::why`] says why an execution is where it is, and [`tally::Tally`] counts executions by stage;
-//! - [`simulate::Simulation`] does all of it with a virtual clock, and [`testfile::run`] compares that with a file.
+//! - [`customers::turn`] takes one input through one customer, using the next three steps;
+//! - [`customers::plan::plan`] finds the executions that a signal reaches and the journeys that it enters;
+//! - [`executions::enter::start`] and [`executions::decide::decide`] turn an input and a state into events, without side effects;
+//! - [`executions::evolve::evolve`] applies an event to a state without needing the definition, as replicas do;
+//! - [`executions::owed::owed`] lists a state's pending timers and actions;
+//! - [`executions::receipt::fate`] derives the signal's result from the events;
+//! - [`executions::why::why`] says why an execution is where it is, and [`reports::tally::Tally`] counts executions by stage;
+//! - [`testing::simulate::Simulation`] does all of it with a virtual clock, and [`testing::testfile::run`] compares that with a file.
 //!
 //! This example processes one signal step by step:
 //!
 //! ```
-//! use sojourn_journey::compile::{Journey, Known};
-//! use sojourn_journey::customer::Customer;
-//! use sojourn_journey::decide::{Input, Moment, decide};
-//! use sojourn_journey::enter::{Start, start};
-//! use sojourn_journey::execution::Execution;
-//! use sojourn_journey::owed::{Effect, owed};
-//! use sojourn_journey::receipt::{Fate, fate};
-//! use sojourn_journey::signal::{Identifier, Signal};
-//! use sojourn_journey::time::Time;
+//! use sojourn_journey::language::compile::{Journey, Known};
+//! use sojourn_journey::customers::customer::Customer;
+//! use sojourn_journey::executions::decide::{Input, Moment, decide};
+//! use sojourn_journey::executions::enter::{Start, start};
+//! use sojourn_journey::executions::execution::Execution;
+//! use sojourn_journey::executions::owed::{Effect, owed};
+//! use sojourn_journey::executions::receipt::{Fate, fate};
+//! use sojourn_journey::data::signal::{Identifier, Signal};
+//! use sojourn_journey::data::time::Time;
 //! use std::collections::BTreeMap;
 //!
 //! let checked = Journey::compile(
@@ -103,41 +103,46 @@ pub mod size;
 
 // The folders group modules by subject. Code refers to each module by its path at the crate root.
 #[cfg(feature = "rules")]
-mod customers;
-mod data;
+pub mod customers;
+pub mod data;
 #[cfg(feature = "rules")]
-mod executions;
+pub mod executions;
 #[cfg(feature = "rules")]
-mod language;
+pub mod language;
 #[cfg(feature = "rules")]
-mod reports;
+pub mod reports;
 #[cfg(feature = "rules")]
-mod testing;
+pub mod testing;
 
+// Released aliases, which programs that use the SDK may name. Our own code uses the real paths.
 #[cfg(feature = "rules")]
+#[doc(hidden)]
 pub use customers::{
     activity, address, adoption, audience, broadcast, contact, customer, date_rule, early, import,
     notice, plan, turn, waiting,
 };
+#[doc(hidden)]
 pub use data::placeholder;
 #[cfg(feature = "rules")]
+#[doc(hidden)]
 pub use data::reading;
+#[doc(hidden)]
 pub use data::{draw, id_text, identifier, phone, reason, signal, time, trace_parent, value};
 #[cfg(feature = "rules")]
+#[doc(hidden)]
 pub use executions::{
     decide, enter, event, evolve, execution, idle, migration, notes, owed, receipt, reminder,
     split, task, why,
 };
 #[cfg(feature = "rules")]
-use executions::{rewind, satisfied};
-#[cfg(feature = "rules")]
+#[doc(hidden)]
 pub use language::{
     action_kind, changes, compile, compiled, document, endpoint, expr, graph, outline, place,
     schema, seen, template, wait,
 };
 #[cfg(feature = "rules")]
-use language::{definition, lint};
-#[cfg(feature = "rules")]
+#[doc(hidden)]
 pub use reports::{conformance, experiment, marks, tally};
 #[cfg(feature = "rules")]
+#[doc(hidden)]
 pub use testing::{replay, simulate, testfile};

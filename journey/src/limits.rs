@@ -1,7 +1,7 @@
 //! The limits that the rules enforce. Reaching one produces a result and never blocks or panics. Limits on the size of
 //! a definition are in `compile`.
 
-use crate::time::Span;
+use crate::data::time::Span;
 
 /// The most consecutive automatic moves. Beyond this, the execution stays in its stage with an incident.
 pub const MOVES_IN_A_ROW: u32 = 64;
@@ -16,18 +16,18 @@ pub const HISTORY_ROUNDS: u32 = 10_000;
 /// The most signals that may wait while an execution is held.
 pub const WAITING_SIGNALS: usize = 1_000;
 
-/// The most bytes of signals that may wait while an execution is held, as [`crate::signal::Signal::size`] counts them.
+/// The most bytes of signals that may wait while an execution is held, as [`crate::data::signal::Signal::size`] counts them.
 pub const WAITING_BYTES: usize = 256 * 1024;
 
-/// The most bytes in one fact's value, as [`crate::value::Value::size`] counts them.
+/// The most bytes in one fact's value, as [`crate::data::value::Value::size`] counts them.
 pub const FACT_BYTES: usize = 4 * 1024;
 
 /// The maximum nesting of a fact, variable, kept value or attribute. Stored protobufs are decoded with a limit of 100 levels,
 /// of which a list uses two and a map three, so a deeper value could be written but never read back. Signal data is stored as
-/// JSON, and is limited by [`crate::value::MAX_JSON_DEPTH`] instead.
+/// JSON, and is limited by [`crate::data::value::MAX_JSON_DEPTH`] instead.
 pub const VALUE_DEPTH: usize = 16;
 
-/// The most bytes in all facts, variables and kept values of one execution, names included, as [`crate::value::Value::size`] counts them.
+/// The most bytes in all facts, variables and kept values of one execution, names included, as [`crate::data::value::Value::size`] counts them.
 pub const STATE_BYTES: usize = 64 * 1024;
 
 /// The most pending actions per execution.

@@ -2,7 +2,7 @@
 //!
 //! [`Settings`] says which identifiers belong to a person and when two customers must stay apart.
 //! [`Customer::absorb`] and [`Customer::unlink`] change customer records. They read no definitions, so every replica
-//! gets the same result. If both customers were in one journey, [`crate::adoption`] joins their executions.
+//! gets the same result. If both customers were in one journey, [`crate::customers::adoption`] joins their executions.
 
 mod conflict;
 mod merge;
@@ -12,12 +12,12 @@ mod settings;
 pub use conflict::{exceeds_limits, were_unlinked};
 pub use settings::{Route, Settings};
 
-use crate::customer::{Customer, CustomerChange};
-use crate::event::By;
+use crate::customers::customer::{Customer, CustomerChange};
+use crate::data::reason::NOT_LINKED;
+use crate::data::signal::Identifier;
+use crate::data::time::Time;
+use crate::executions::event::By;
 use crate::limits;
-use crate::reason::NOT_LINKED;
-use crate::signal::Identifier;
-use crate::time::Time;
 use std::collections::BTreeMap;
 
 /// The outcome of an execution that a merge made redundant.

@@ -1,8 +1,8 @@
 //! Estimates the size and depth of values and signals for `limits`. The estimates are the same on every machine.
 
-use crate::execution::{Execution, Failed};
-use crate::signal::Signal;
-use crate::value::Value;
+use crate::data::signal::Signal;
+use crate::data::value::Value;
+use crate::executions::execution::{Execution, Failed};
 
 /// The fixed overhead of each value, in bytes.
 const EACH: usize = 16;

@@ -2,7 +2,7 @@
 
 #![allow(clippy::disallowed_types, clippy::disallowed_methods)] // a test may look at the clock: it measures the compiler
 
-use sojourn_journey::compile::{Journey, Known};
+use sojourn_journey::language::compile::{Journey, Known};
 use sojourn_journey::problem::Severity;
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};

@@ -1,11 +1,11 @@
 //! The compiler handles random typos in valid journeys without panicking.
 
 use proptest::prelude::*;
-use sojourn_journey::compile::{Journey, Known};
-use sojourn_journey::customer::Customer;
-use sojourn_journey::expr::{Base, Expression, Scope};
-use sojourn_journey::signal::Identifier;
-use sojourn_journey::time::Time;
+use sojourn_journey::customers::customer::Customer;
+use sojourn_journey::data::signal::Identifier;
+use sojourn_journey::data::time::Time;
+use sojourn_journey::language::compile::{Journey, Known};
+use sojourn_journey::language::expr::{Base, Expression, Scope};
 use std::collections::BTreeMap;
 
 const COLOUR: &str = include_str!("../../examples/colour/journey.yaml");
@@ -112,7 +112,7 @@ proptest! {
                     let parts = expression.parts(&Base::default(), &scope);
                     // If a conjunction is true, each of its parts must be true.
                     if whole == Ok(true) && !expression.any_part_is_enough() {
-                        prop_assert!(parts.iter().all(|p| p.state == sojourn_journey::expr::Holds::Yes), "{source}: {parts:?}");
+                        prop_assert!(parts.iter().all(|p| p.state == sojourn_journey::language::expr::Holds::Yes), "{source}: {parts:?}");
                     }
                 }
                 Err(refused) => prop_assert!(!refused.message.contains("please report"), "{source}: {}", refused.message),

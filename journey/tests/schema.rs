@@ -3,7 +3,7 @@
 #![allow(clippy::disallowed_methods)] // a test may read files: it reads the committed schema
 
 use serde_json::Value;
-use sojourn_journey::compile::{Journey, Known};
+use sojourn_journey::language::compile::{Journey, Known};
 
 #[test]
 fn the_committed_schema_is_up_to_date() {
@@ -12,7 +12,7 @@ fn the_committed_schema_is_up_to_date() {
         std::fs::read_to_string(path).expect("journey/schema/journey.schema.json is there");
     assert_eq!(
         committed,
-        sojourn_journey::schema::text(),
+        sojourn_journey::language::schema::text(),
         "the schema is old: cargo run --example schema > journey/schema/journey.schema.json"
     );
 }
@@ -93,8 +93,8 @@ fn is_a(kind: &Value, value: &Value) -> bool {
 
 #[test]
 fn the_schema_and_the_compiler_say_the_same() {
-    let root: Value =
-        serde_json::from_str(&sojourn_journey::schema::text()).expect("the schema is JSON");
+    let root: Value = serde_json::from_str(&sojourn_journey::language::schema::text())
+        .expect("the schema is JSON");
     let stages =
         r#""stages": [{"stage": "x", "transitions": [WAY]}, {"stage": "y", "end": "done"}]"#;
     let right = [

@@ -2,10 +2,10 @@
 
 use sojourn_engine::actions::email::preview;
 use sojourn_engine::actions::email::template::{Recipient, Source};
-use sojourn_journey::expr::Base;
-use sojourn_journey::template::Syntax;
-use sojourn_journey::time::Time;
-use sojourn_journey::value::Value;
+use sojourn_journey::data::time::Time;
+use sojourn_journey::data::value::Value;
+use sojourn_journey::language::expr::Base;
+use sojourn_journey::language::template::Syntax;
 
 /// The input is a template, optionally followed by a line `===` and a layout. It must render or fail with a proper error.
 pub fn email(data: &[u8]) {

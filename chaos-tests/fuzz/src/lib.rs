@@ -17,14 +17,14 @@ use sojourn_cluster::format;
 use sojourn_engine::convert::signal::signal_from;
 use sojourn_engine::shard::customer::{pack, unpack};
 use sojourn_engine::shard::decision::Decision;
-use sojourn_journey::compile::{Journey, Known};
-use sojourn_journey::customer::Customer;
-use sojourn_journey::expr::{Base, Expression, Holds, Scope};
-use sojourn_journey::signal::{Identifier, Signal};
-use sojourn_journey::simulate::Simulation;
-use sojourn_journey::template::{Syntax, Template};
-use sojourn_journey::time::Time;
-use sojourn_journey::value::Value;
+use sojourn_journey::customers::customer::Customer;
+use sojourn_journey::data::signal::{Identifier, Signal};
+use sojourn_journey::data::time::Time;
+use sojourn_journey::data::value::Value;
+use sojourn_journey::language::compile::{Journey, Known};
+use sojourn_journey::language::expr::{Base, Expression, Holds, Scope};
+use sojourn_journey::language::template::{Syntax, Template};
+use sojourn_journey::testing::simulate::Simulation;
 use sojourn_paths::read::{Event, ObjectTypeError, Objects, Ocel, Xes};
 use sojourn_paths::write::{Format as LogFormat, Outline, Writer};
 use sojourn_proto::{cluster as wire, v1};
@@ -147,7 +147,7 @@ pub fn hook(data: &[u8]) {
     if let Ok(batch) = envelope.and_then(|envelope| envelope.items(source, None, "id")) {
         for event in batch.items.into_iter().filter_map(|item| item.event.ok()) {
             let kind = event.signal.r#type;
-            assert!(kind.starts_with("fuzz.") && sojourn_journey::identifier::is_name(&kind));
+            assert!(kind.starts_with("fuzz.") && sojourn_journey::data::identifier::is_name(&kind));
         }
     }
 }
@@ -190,7 +190,7 @@ pub fn upload(data: &[u8]) {
         };
         while let Ok(Some(row)) = reader.next_row() {
             if let Ok(signal) = row.signal {
-                assert!(sojourn_journey::identifier::is_name(signal.kind()));
+                assert!(sojourn_journey::data::identifier::is_name(signal.kind()));
             }
         }
         let types: BTreeMap<&str, &str> = reader.titles().collect();

@@ -8,7 +8,7 @@ use sojourn_cluster::sim::Dice;
 use sojourn_engine::clock::trust::{
     NEGLIGIBLE, Quorum, Reading, Remembered, Sample, TOLERANCE, Trust,
 };
-use sojourn_journey::time::{Span, Time};
+use sojourn_journey::data::time::{Span, Time};
 use tokio::sync::watch;
 
 /// How often nodes compare their clocks, in microseconds.

@@ -137,7 +137,7 @@ pub struct RecipientArgs {
 }
 
 pub(super) fn seconds(text: &str) -> Result<u32, String> {
-    let span = sojourn_journey::wait::exact(text)?;
+    let span = sojourn_journey::language::wait::exact(text)?;
     u32::try_from(span.0 / 1_000_000).map_err(|_| format!("{text:?} is negative or too long"))
 }
 

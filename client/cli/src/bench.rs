@@ -156,7 +156,7 @@ mod tests {
 
     #[test]
     fn the_journey_of_the_bench_can_be_published() {
-        use sojourn_journey::compile::{Journey, Known};
+        use sojourn_journey::language::compile::{Journey, Known};
         let checked = Journey::compile(JOURNEY, &Known::default());
         assert!(checked.is_ok(), "{checked:?}");
     }

@@ -120,7 +120,7 @@ pub(super) async fn run(
 
 impl ExportArgs {
     fn selection(&self) -> Result<v1::ExportSelection, CliError> {
-        let zone = sojourn_journey::reading::zone(&self.time_zone).map_err(|_| {
+        let zone = sojourn_journey::data::reading::zone(&self.time_zone).map_err(|_| {
             CliError::usage(format!(
                 "--time-zone: {:?} is not a known time zone; expected one such as Europe/Amsterdam",
                 self.time_zone
@@ -262,7 +262,7 @@ fn report(job: &Job, exported: &Exported, output: &mut Output) {
             "rows": exported.rows,
             "resumed_rows": exported.resumed,
             "incremental": job.after.is_some(),
-            "exported_at": sojourn_journey::time::Time(started.exported_at).to_string(),
+            "exported_at": sojourn_journey::data::time::Time(started.exported_at).to_string(),
             "position": started.position,
             "warnings": exported.notes,
         }));

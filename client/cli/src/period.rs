@@ -75,7 +75,7 @@ fn limit(is_past: bool) -> Timestamp {
 
 /// Reads a length of time such as `7d`, in microseconds.
 fn length(text: &str) -> Option<i64> {
-    sojourn_journey::wait::exact(text).ok().map(|span| span.0)
+    sojourn_journey::language::wait::exact(text).ok().map(|span| span.0)
 }
 
 fn now() -> i64 {

@@ -5,9 +5,9 @@ mod messages;
 use super::show;
 use super::table::{Align, Table};
 use serde_json::{Value, json};
+use sojourn_journey::executions::split::CONVERTED;
 use sojourn_journey::linking::MERGED;
-use sojourn_journey::split::CONVERTED;
-use sojourn_journey::tally::{Durations, JourneyTally, StageTally};
+use sojourn_journey::reports::tally::{Durations, JourneyTally, StageTally};
 use sojourn_proto::v1;
 use sojourn_sdk::{Client, Error};
 

@@ -1,7 +1,7 @@
 //! Formats times, numbers and events from protobuf messages for display.
 
 use jiff::Timestamp;
-use sojourn_journey::trace_parent::TraceParent;
+use sojourn_journey::data::trace_parent::TraceParent;
 use sojourn_proto::v1;
 use sojourn_sdk::Fate;
 

@@ -13,13 +13,13 @@ use crate::period::TimeArg;
 use customers::{Counted, Customers};
 use jiff::tz::TimeZone;
 use sojourn_formats::{People, ReadSettings, RowError, Spool, Spooled};
-use sojourn_journey::event::EventKind;
+use sojourn_journey::data::signal as theirs;
+use sojourn_journey::data::time::Time;
+use sojourn_journey::data::value::Value;
+use sojourn_journey::executions::event::EventKind;
 use sojourn_journey::linking::Settings;
-use sojourn_journey::signal as theirs;
-use sojourn_journey::simulate::Simulation;
-use sojourn_journey::tally::{Durations, Tally};
-use sojourn_journey::time::Time;
-use sojourn_journey::value::Value;
+use sojourn_journey::reports::tally::{Durations, Tally};
+use sojourn_journey::testing::simulate::Simulation;
 use sojourn_sdk::Signal;
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -118,7 +118,7 @@ pub(super) fn run(
     let named = compiled
         .iter()
         .flat_map(|journey| journey.listens.union(&journey.happened).cloned())
-        .filter(|kind| !sojourn_journey::notice::is_internal(kind));
+        .filter(|kind| !sojourn_journey::customers::notice::is_internal(kind));
     let indexed = audiences.iter().flat_map(|audience| audience.signal_types());
     let named = named.chain(indexed.map(str::to_owned));
     let mut customers = Customers::new(simulation, Types::new(named.collect()), end);

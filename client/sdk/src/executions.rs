@@ -11,7 +11,7 @@ use crate::receipt::Position;
 use crate::signal::Identifier;
 use futures_util::FutureExt as _;
 use futures_util::stream::{self, Stream, StreamExt as _};
-use sojourn_journey::identifier::ExecutionId;
+use sojourn_journey::data::identifier::ExecutionId;
 use sojourn_proto::rpc;
 use sojourn_proto::v1::{self, executions_client::ExecutionsClient};
 

@@ -4,8 +4,8 @@ use crate::client::Client;
 use crate::error::{Code, Error};
 use crate::receipt::{Outcome, Receipt};
 use crate::signal::{Identifier, Signal};
+use sojourn_journey::data::reason::Reason;
 use sojourn_journey::feature::Feature;
-use sojourn_journey::reason::Reason;
 use sojourn_proto::v1;
 use std::sync::atomic::Ordering;
 

@@ -2,8 +2,8 @@
 
 use crate::client::Client;
 use crate::topology;
+use sojourn_journey::data::signal::Identifier;
 use sojourn_journey::linking::Settings;
-use sojourn_journey::signal::Identifier;
 use sojourn_proto::v1;
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};

@@ -7,7 +7,7 @@ use crate::presence;
 use crate::sender::signal_queue::pause;
 use crate::transport::{Channel, Reach, Target};
 use futures_util::stream::{FuturesUnordered, StreamExt as _};
-use sojourn_journey::identifier;
+use sojourn_journey::data::identifier;
 use sojourn_proto::v1::{self, cluster_client::ClusterClient};
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use std::pin::Pin;
@@ -26,7 +26,7 @@ const CHECK_AGAIN: Duration = Duration::from_secs(1);
 #[doc(hidden)]
 pub fn place(workspace: &str, name: &str, value: &str) -> Option<u64> {
     let workspace = if workspace.is_empty() { "default" } else { workspace };
-    let key = sojourn_journey::signal::Identifier::new(name, value).ok()?;
+    let key = sojourn_journey::data::signal::Identifier::new(name, value).ok()?;
     Some(identifier::customer_hash(workspace, &key))
 }
 

@@ -28,7 +28,7 @@ pub struct Topology {
 
 impl Topology {
     fn owner(&self, workspace: &str, name: &str, value: &str) -> u64 {
-        use sojourn_journey::{identifier::customer_hash, signal::Identifier};
+        use sojourn_journey::data::{identifier::customer_hash, signal::Identifier};
         let key = Identifier::new(name, value).expect("tests send valid customers");
         let hash = customer_hash(workspace, &key);
         let shard = (u128::from(hash) * self.owners.len() as u128) >> 64;

@@ -7,7 +7,7 @@ use super::attempt::Attempt;
 use super::endpoint_limiter::Behind;
 use super::priority::Priority;
 use crate::request::CustomerKey;
-use sojourn_journey::event::Action;
+use sojourn_journey::executions::event::Action;
 use std::collections::{BTreeSet, HashMap, HashSet, VecDeque};
 use std::sync::Arc;
 
@@ -142,7 +142,7 @@ impl AttemptQueues {
 mod tests {
     use super::*;
     use crate::request::ExecutionKey;
-    use sojourn_journey::signal::Identifier;
+    use sojourn_journey::data::signal::Identifier;
 
     fn attempt(hash: u64) -> Attempt {
         let key = Identifier::new("id", &format!("c{hash}")).expect("an identifier");
@@ -157,7 +157,7 @@ mod tests {
             in_row: 1,
             action: Action {
                 place: "stage/one/enter/0".into(),
-                kind: sojourn_journey::action_kind::ActionKind::Webhook,
+                kind: sojourn_journey::language::action_kind::ActionKind::Webhook,
                 to: "hook".into(),
                 body: Vec::new(),
                 awaited: None,

@@ -1,7 +1,7 @@
 //! Orders a shard's customers by due time. Customers who are due immediately come first, in order of arrival.
 
 use crate::hashing::HashMap;
-use sojourn_journey::time::Time;
+use sojourn_journey::data::time::Time;
 use std::collections::{BTreeSet, VecDeque};
 
 /// The time that [`crate::shard::customer::due`] returns for work that is due immediately.

@@ -34,15 +34,15 @@ use lettre::Message;
 use links::Links;
 use reply::Fault;
 use smtp::SendError;
-use sojourn_journey::action_kind::Destination;
-use sojourn_journey::contact::class::MessageClass;
-use sojourn_journey::contact::reader::Reader;
-use sojourn_journey::decide::AttemptResult;
-use sojourn_journey::event::Action;
+use sojourn_journey::customers::contact::class::MessageClass;
+use sojourn_journey::customers::contact::reader::Reader;
+use sojourn_journey::customers::plan::Catalog;
+use sojourn_journey::data::time::Span;
+use sojourn_journey::data::value::Value;
+use sojourn_journey::executions::decide::AttemptResult;
+use sojourn_journey::executions::event::Action;
 use sojourn_journey::feature::Feature;
-use sojourn_journey::plan::Catalog;
-use sojourn_journey::time::Span;
-use sojourn_journey::value::Value;
+use sojourn_journey::language::action_kind::Destination;
 use sojourn_proto::v1::{Email, InboxMessage, Suppression, SuppressionReason};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -119,7 +119,8 @@ pub(super) async fn run(
     attempt: &Attempt,
     current_relay: impl Fn() -> Option<Arc<Relay>>,
 ) -> AttemptResult {
-    let skipped = || AttemptResult::Skipped { reason: sojourn_journey::tally::NO_RELAY.into() };
+    let skipped =
+        || AttemptResult::Skipped { reason: sojourn_journey::reports::tally::NO_RELAY.into() };
     let Some(relay) = current_relay() else {
         return skipped();
     };

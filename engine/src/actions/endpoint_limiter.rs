@@ -8,7 +8,7 @@ use super::priority::{Lanes, Priority};
 use super::throttle::Throttle;
 use crate::clock::micros;
 use parking_lot::Mutex;
-use sojourn_journey::time::Time;
+use sojourn_journey::data::time::Time;
 use sojourn_proto::v1;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};

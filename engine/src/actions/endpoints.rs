@@ -10,7 +10,7 @@ use crate::catalog::{Catalog, Hooks, TextKind, Texts, View};
 use crate::clock;
 use crate::secrets::{SecretReader, is_special_file};
 use parking_lot::Mutex;
-use sojourn_journey::endpoint::Definition;
+use sojourn_journey::language::endpoint::Definition;
 use sojourn_proto::v1;
 use std::collections::BTreeMap;
 use std::sync::Arc;

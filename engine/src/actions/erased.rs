@@ -4,7 +4,7 @@ use super::attempt::ActionContext;
 use crate::catalog::topics::LEFT;
 use crate::erasure::{RecordId, hashed_address, late};
 use crate::request::CustomerKey;
-use sojourn_journey::signal::Signal;
+use sojourn_journey::data::signal::Signal;
 use sojourn_proto::v1::{Suppression, SuppressionReason};
 use std::collections::BTreeSet;
 

@@ -1,7 +1,7 @@
 //! `log`: a line in the server's log, under the target `sojourn::action`.
 
 use super::attempt::Attempt;
-use sojourn_journey::decide::AttemptResult;
+use sojourn_journey::executions::decide::AttemptResult;
 
 /// Logs the idempotency key, which starts with the execution's ID, instead of the customer's identifier. Identifiers are
 /// often email addresses, and logs are widely shared.

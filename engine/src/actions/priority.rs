@@ -1,11 +1,11 @@
 //! The order in which actions get their turn at the relay or an endpoint.
 
 use crate::catalog::View;
-use sojourn_journey::contact::class::MessageClass;
-use sojourn_journey::contact::message::action_at;
-use sojourn_journey::customer::Customer;
-use sojourn_journey::execution::{Execution, Owed};
-use sojourn_journey::plan::Catalog;
+use sojourn_journey::customers::contact::class::MessageClass;
+use sojourn_journey::customers::contact::message::action_at;
+use sojourn_journey::customers::customer::Customer;
+use sojourn_journey::customers::plan::Catalog;
+use sojourn_journey::executions::execution::{Execution, Owed};
 use std::collections::VecDeque;
 
 /// The most consecutive attempts of one priority while a lower priority is waiting.

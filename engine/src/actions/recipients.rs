@@ -4,9 +4,9 @@ use super::email;
 use crate::catalog::View;
 use crate::catalog::address::{Recipients, normalize};
 use crate::catalog::consent::addresses_of;
-use sojourn_journey::action_kind::Destination;
-use sojourn_journey::customer::Customer;
-use sojourn_journey::event::Action;
+use sojourn_journey::customers::customer::Customer;
+use sojourn_journey::executions::event::Action;
+use sojourn_journey::language::action_kind::Destination;
 use std::collections::BTreeSet;
 
 /// The fields that hold the recipient of a plain webhook or call, in lower case and without punctuation.

@@ -4,8 +4,8 @@
 use super::attempt::{ActionContext, Attempt};
 use super::endpoint_limiter::Ticket;
 use super::webhook;
-use sojourn_journey::decide::AttemptResult;
-use sojourn_journey::value::Value;
+use sojourn_journey::data::value::Value;
+use sojourn_journey::executions::decide::AttemptResult;
 use std::collections::BTreeMap;
 
 pub(super) async fn run(

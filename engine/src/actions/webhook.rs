@@ -20,9 +20,9 @@ use super::endpoints::Sender;
 use super::gate;
 use crate::clock;
 use exchange::Exchange;
-use sojourn_journey::decide::AttemptResult;
-use sojourn_journey::time::Time;
-use sojourn_journey::trace_parent::TraceParent;
+use sojourn_journey::data::time::Time;
+use sojourn_journey::data::trace_parent::TraceParent;
+use sojourn_journey::executions::decide::AttemptResult;
 use std::time::Duration;
 
 /// Why an attempt failed, and how that affects its retry and the endpoint's health.

@@ -7,10 +7,10 @@ use crate::request::{CustomerKey, ExecutionKey};
 use crate::shard::customer::CustomerState;
 use parking_lot::Mutex;
 use serde::{Deserialize, Deserializer};
-use sojourn_journey::action_kind::{ActionKind, Destination};
-use sojourn_journey::execution::{Execution, Owed};
-use sojourn_journey::identifier::{ExecutionId, Origin};
-use sojourn_journey::time::{Span, Time};
+use sojourn_journey::data::identifier::{ExecutionId, Origin};
+use sojourn_journey::data::time::{Span, Time};
+use sojourn_journey::executions::execution::{Execution, Owed};
+use sojourn_journey::language::action_kind::{ActionKind, Destination};
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -354,7 +354,7 @@ impl WorkBoard {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use sojourn_journey::signal::Identifier;
+    use sojourn_journey::data::signal::Identifier;
 
     fn item(who: u64, attempt: u32, kind: ActionKind) -> WorkItem {
         let key = Identifier::new("id", &who.to_string()).expect("an identifier");

@@ -35,8 +35,8 @@ use crate::shard::context::ShardContext;
 use crate::shard::customer::CustomerState;
 use bytes::Bytes;
 use ractor::ActorRef;
-use sojourn_journey::activity::Activity;
-use sojourn_journey::enter::Start as StartExecution;
+use sojourn_journey::customers::activity::Activity;
+use sojourn_journey::executions::enter::Start as StartExecution;
 use sojourn_proto::v1;
 use std::sync::Arc;
 

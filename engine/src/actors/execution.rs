@@ -9,18 +9,18 @@ mod spares;
 
 pub(super) use recovery::Crash;
 pub use recovery::Recovery;
-pub use sojourn_journey::turn::{Decided, MigrationTarget};
+pub use sojourn_journey::customers::turn::{Decided, MigrationTarget};
 pub use spares::ExecutionActors;
 
 use crate::request::Input;
 use crate::shard::apply::panic_text;
 use ractor::{Actor, ActorProcessingErr, ActorRef};
-use sojourn_journey::compiled::Compiled;
-use sojourn_journey::customer::Customer;
-use sojourn_journey::decide::{self, Moment, Refusal};
-use sojourn_journey::enter::Start;
-use sojourn_journey::execution::Execution;
-use sojourn_journey::turn;
+use sojourn_journey::customers::customer::Customer;
+use sojourn_journey::customers::turn;
+use sojourn_journey::executions::decide::{self, Moment, Refusal};
+use sojourn_journey::executions::enter::Start;
+use sojourn_journey::executions::execution::Execution;
+use sojourn_journey::language::compiled::Compiled;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 use tokio::sync::oneshot;

@@ -2,7 +2,7 @@
 
 use parking_lot::Mutex;
 use ractor::{Actor, ActorCell, ActorProcessingErr, ActorRef, SpawnErr, SupervisionEvent};
-use sojourn_journey::time::Time;
+use sojourn_journey::data::time::Time;
 use std::sync::Arc;
 
 /// The failures of one kind since the node started.

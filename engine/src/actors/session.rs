@@ -8,7 +8,7 @@ use crate::shard::context::ShardContext;
 use crate::shard::customer::DecisionId;
 use crate::shard::proposer::Proposal;
 use ractor::ActorCell;
-use sojourn_journey::time::Time;
+use sojourn_journey::data::time::Time;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
 use tokio::sync::{Notify, mpsc};

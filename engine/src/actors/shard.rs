@@ -10,7 +10,7 @@ use crate::shard::customer::Slot;
 use crate::shard::state::idle_before;
 use crate::{bugs, limits};
 use ractor::{Actor, ActorProcessingErr, ActorRef, SupervisionEvent};
-use sojourn_journey::execution::Status;
+use sojourn_journey::executions::execution::Status;
 use std::ops::Bound;
 use std::sync::Arc;
 use std::time::Duration;

@@ -8,7 +8,7 @@ use crate::catalog::cluster::state_of;
 use crate::catalog::{CatalogState, workspaces};
 use crate::history::Store;
 use prost::Name;
-use sojourn_journey::signal::Identifier;
+use sojourn_journey::data::signal::Identifier;
 use sojourn_proto::audit::changed_fields;
 use sojourn_proto::stored::{self, catalog_change::Change, paths_change};
 use sojourn_proto::v1::{self, AuditRow};

@@ -11,7 +11,7 @@ pub mod restore_list;
 pub mod shard_changes;
 
 use sha2::{Digest, Sha256};
-use sojourn_journey::time::{Span, Time};
+use sojourn_journey::data::time::{Span, Time};
 use sojourn_proto::stored::{ConsentSpan, RestoredConsent};
 use sojourn_proto::v1;
 use std::sync::Arc;

@@ -8,7 +8,7 @@ use crate::shard::env::ShardEnv;
 use crate::shard::machine::ShardMachine;
 use prost::Message;
 use sojourn_cluster::{EntryKind, Machine, Position};
-use sojourn_journey::time::Span;
+use sojourn_journey::data::time::Span;
 use sojourn_proto::stored::backup_part::Part;
 use sojourn_proto::stored::{BackupEntry, SeenSignals};
 use std::panic::{AssertUnwindSafe, catch_unwind};

@@ -8,9 +8,9 @@ use crate::request::{CustomerKey, ExecutionKey, Input};
 use crate::shard::decision::Decision;
 use crate::shard::machine::ShardMachine;
 use sojourn_cluster::ring::shard_of;
-use sojourn_journey::action_kind::Destination;
-use sojourn_journey::event::{ActionOutcome, EventKind};
-use sojourn_journey::time::Time;
+use sojourn_journey::data::time::Time;
+use sojourn_journey::executions::event::{ActionOutcome, EventKind};
+use sojourn_journey::language::action_kind::Destination;
 use sojourn_proto::stored::RepeatedSignal;
 use std::collections::HashMap;
 

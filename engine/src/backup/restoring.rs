@@ -10,8 +10,8 @@ use crate::shard::state::Verdict;
 use bytes::Bytes;
 use sojourn_cluster::Position;
 use sojourn_cluster::ring::shard_of;
-use sojourn_journey::customer::CustomerChange;
-use sojourn_journey::signal::Identifier;
+use sojourn_journey::customers::customer::CustomerChange;
+use sojourn_journey::data::signal::Identifier;
 use sojourn_proto::stored::cause::Cause;
 use std::sync::Arc;
 

@@ -15,8 +15,8 @@ pub use definitions::keep_undecided;
 use crate::catalog::sending::describe;
 use crate::catalog::view::state_from;
 use crate::catalog::{CatalogParts, CatalogState};
+use sojourn_journey::customers::plan::JourneyState;
 use sojourn_journey::feature::Feature;
-use sojourn_journey::plan::JourneyState;
 use sojourn_proto::stored::{
     Catalog, CatalogBroadcast, CatalogEventStream, CatalogHook, SetJourneyState, Stops,
 };

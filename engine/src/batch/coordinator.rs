@@ -7,8 +7,8 @@ use crate::catalog::CatalogState;
 use crate::catalog::batches::{end, enrolment};
 use crate::limits;
 use futures::future::{BoxFuture, join_all};
+use sojourn_journey::data::time::Time;
 use sojourn_journey::feature::Feature;
-use sojourn_journey::time::Time;
 use sojourn_proto::stored::{
     BatchAnswer, BatchDuplicates, BatchRequest, CatalogBatch, MakeBatchList, batch_request::Step,
 };

@@ -2,7 +2,7 @@
 
 use bytes::{Buf, BufMut, Bytes};
 use prost::Message;
-use sojourn_journey::identifier::ExecutionId;
+use sojourn_journey::data::identifier::ExecutionId;
 use sojourn_proto::stored::{self, BatchListHead, BatchVerdict, batch_step::Step};
 use sojourn_proto::v1::{BatchOutcome, BatchReason};
 use std::collections::{BTreeMap, BTreeSet};

@@ -6,9 +6,9 @@
 
 use super::list::Entry;
 use crate::shard::context::ShardContext;
-use sojourn_journey::activity::{Activity, MARK_SHIFT};
-use sojourn_journey::customer::Customer;
-use sojourn_journey::identifier::ExecutionId;
+use sojourn_journey::customers::activity::{Activity, MARK_SHIFT};
+use sojourn_journey::customers::customer::Customer;
+use sojourn_journey::data::identifier::ExecutionId;
 use sojourn_proto::v1::BatchOutcome;
 
 const OUTCOMES: [BatchOutcome; 3] =

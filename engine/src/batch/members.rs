@@ -11,10 +11,10 @@ use crate::convert::value::identifier_to;
 use crate::shard::context::ShardContext;
 use crate::shard::customer::CustomerState;
 use crate::shard::read::ReadError;
-use sojourn_journey::audience::Key;
-use sojourn_journey::broadcast::ENROLLED;
-use sojourn_journey::signal::Identifier;
-use sojourn_journey::time::Time;
+use sojourn_journey::customers::audience::Key;
+use sojourn_journey::customers::broadcast::ENROLLED;
+use sojourn_journey::data::signal::Identifier;
+use sojourn_journey::data::time::Time;
 use sojourn_proto::v1;
 use tokio::time::Instant;
 

@@ -5,11 +5,13 @@ use super::mark::Subject;
 use crate::actions::gate::email_address;
 use crate::catalog::WorkspaceView;
 use crate::catalog::address::normalize;
-use sojourn_journey::broadcast::{CHANGED_RECIPIENT, SHARED_ADDRESS, journey_name, of_journey};
-use sojourn_journey::contact::reader::bare;
-use sojourn_journey::customer::Customer;
-use sojourn_journey::execution::Execution;
-use sojourn_journey::time::Time;
+use sojourn_journey::customers::broadcast::{
+    CHANGED_RECIPIENT, SHARED_ADDRESS, journey_name, of_journey,
+};
+use sojourn_journey::customers::contact::reader::bare;
+use sojourn_journey::customers::customer::Customer;
+use sojourn_journey::data::time::Time;
+use sojourn_journey::executions::execution::Execution;
 use sojourn_proto::stored::{BatchAnswer, CatalogBroadcast};
 use sojourn_proto::v1::BatchOutcome;
 use std::collections::BTreeSet;

@@ -3,8 +3,8 @@
 pub mod dialling;
 
 use reqwest::Url;
-use sojourn_journey::phone::Phone;
-use sojourn_journey::signal::Identifier;
+use sojourn_journey::data::phone::Phone;
+use sojourn_journey::data::signal::Identifier;
 
 /// The domains of WhatsApp's IDs, which are phone numbers written like email addresses.
 const WHATSAPP_DOMAINS: [&str; 2] = ["@c.us", "@s.whatsapp.net"];

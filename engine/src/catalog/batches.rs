@@ -1,7 +1,7 @@
 //! The records of batches, and the changes that users make to them. [`crate::batch`] carries them out.
 
 use crate::limits;
-use sojourn_journey::time::Time;
+use sojourn_journey::data::time::Time;
 use sojourn_proto::stored::{CatalogBatch, CatalogBatches};
 use sojourn_proto::v1::batch_operation::{Enrol, Operation};
 use sojourn_proto::v1::{BatchOperation, BatchState, ExecutionFilter, Workspace, WorkspaceState};

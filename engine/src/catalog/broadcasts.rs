@@ -3,16 +3,16 @@
 //! A broadcast is a batch that enrols an audience in a generated journey. The journey is not stored with the others: each
 //! view derives it, and its state, from the record. One catalog change therefore pauses both the batch and the emails.
 //!
-//! `node/journeys/src/broadcasts` starts and ends broadcasts, and [`sojourn_journey::broadcast`] has their rules.
+//! `node/journeys/src/broadcasts` starts and ends broadcasts, and [`sojourn_journey::customers::broadcast`] has their rules.
 
 use super::CatalogState;
 use super::batches::{self, Batches, Control};
 use crate::batch::once;
 use crate::batch::recipients::Recipients;
-use sojourn_journey::broadcast::{LATE_AFTER, Schedule, TOO_LATE, journey_name};
-use sojourn_journey::customer::Customer;
-use sojourn_journey::execution::Execution;
-use sojourn_journey::time::Time;
+use sojourn_journey::customers::broadcast::{LATE_AFTER, Schedule, TOO_LATE, journey_name};
+use sojourn_journey::customers::customer::Customer;
+use sojourn_journey::data::time::Time;
+use sojourn_journey::executions::execution::Execution;
 use sojourn_proto::stored::{BroadcastChange, CatalogBatch, CatalogBatches, CatalogBroadcast};
 use sojourn_proto::v1::batch_operation::Enrol;
 use sojourn_proto::v1::{BatchState, BroadcastState, Workspace, WorkspaceState};

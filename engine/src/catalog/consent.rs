@@ -11,11 +11,11 @@ use super::address::dialling::{self, Country};
 use super::address::{Recipients, normalize};
 use crate::clock;
 use crate::erasure::hashed_address;
-use sojourn_journey::contact::reader::is_own_address;
-use sojourn_journey::contact::{ContactPolicy, EMAIL, consent};
-use sojourn_journey::customer::Customer;
-use sojourn_journey::phone::Phone;
-use sojourn_journey::time::Time;
+use sojourn_journey::customers::contact::reader::is_own_address;
+use sojourn_journey::customers::contact::{ContactPolicy, EMAIL, consent};
+use sojourn_journey::customers::customer::Customer;
+use sojourn_journey::data::phone::Phone;
+use sojourn_journey::data::time::Time;
 use sojourn_proto::v1::{Suppression, SuppressionReason};
 use std::collections::BTreeSet;
 
@@ -149,14 +149,14 @@ impl CatalogState {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use sojourn_journey::signal::Identifier;
+    use sojourn_journey::data::signal::Identifier;
     use sojourn_proto::stored::SuppressionChange;
     use sojourn_proto::v1::CustomerConsent;
 
     #[test]
     fn consent_overrides_older_opt_outs_but_not_bounces() {
-        use sojourn_journey::customer::Attribute;
-        use sojourn_journey::value::Value;
+        use sojourn_journey::customers::customer::Attribute;
+        use sojourn_journey::data::value::Value;
 
         let entry = |reason: SuppressionReason| Suppression {
             address: "ann@example.org".into(),

@@ -4,8 +4,8 @@
 //! a ticket, which identifies that execution: repeating a reservation takes no second place. Places are never given back.
 //! `per_day` has a counter for each day, which is forgotten once that day is well past.
 
-use sojourn_journey::compiled::Compiled;
-use sojourn_journey::time::Time;
+use sojourn_journey::data::time::Time;
+use sojourn_journey::language::compiled::Compiled;
 use sojourn_proto::stored::{CatalogEntryCap, EntryReservation};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -141,7 +141,7 @@ impl EntryCaps {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use sojourn_journey::compile::{Journey, Known};
+    use sojourn_journey::language::compile::{Journey, Known};
     use sojourn_proto::stored::DailyReservation;
 
     fn wanted(ticket: u64, at_most: u32) -> EntryReservation {

@@ -8,10 +8,10 @@ use super::CatalogState;
 use super::consent::addresses_of;
 use crate::convert::value::identifier_to;
 use crate::erasure::{RecordId, hashed_address};
-use sojourn_journey::address::ADDRESSES;
-use sojourn_journey::contact::ContactPolicy;
-use sojourn_journey::customer::Customer;
-use sojourn_journey::signal::Identifier;
+use sojourn_journey::customers::address::ADDRESSES;
+use sojourn_journey::customers::contact::ContactPolicy;
+use sojourn_journey::customers::customer::Customer;
+use sojourn_journey::data::signal::Identifier;
 use sojourn_proto::v1::{GetTopicsRequest, Suppression, TopicChoice};
 use std::collections::{BTreeMap, BTreeSet};
 

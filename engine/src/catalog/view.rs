@@ -19,13 +19,13 @@ use crate::event_stream::messages::asks_for;
 use crate::quota::{Allowance, Meters};
 use journeys::{compile, journey_view};
 use prost::Message;
-use sojourn_journey::compiled::Compiled;
-use sojourn_journey::endpoint;
-use sojourn_journey::expr::allowance;
+use sojourn_journey::customers::plan::JourneyState;
+use sojourn_journey::data::reading::Rules;
+use sojourn_journey::data::time::Time;
+use sojourn_journey::language::compiled::Compiled;
+use sojourn_journey::language::endpoint;
+use sojourn_journey::language::expr::allowance;
 use sojourn_journey::linking::Settings;
-use sojourn_journey::plan::JourneyState;
-use sojourn_journey::reading::Rules;
-use sojourn_journey::time::Time;
 use sojourn_paths::Definition;
 use sojourn_proto::v1;
 use std::collections::BTreeMap;
@@ -187,7 +187,7 @@ impl View {
     pub fn version_of(
         &self,
         workspace: &str,
-        execution: &sojourn_journey::execution::Execution,
+        execution: &sojourn_journey::executions::execution::Execution,
     ) -> Option<&Compiled> {
         let journey = self.workspace(workspace)?.journeys.get(&execution.journey)?;
         journey.versions.get(&execution.version)?.compiled.as_deref().ok()

@@ -5,7 +5,7 @@
 use super::machine::CatalogState;
 use super::revised::TextKind;
 use crate::quota::is_future_day;
-use sojourn_journey::time::Time;
+use sojourn_journey::data::time::Time;
 use sojourn_proto::stored::{ProcessUsage, UsageReport, WorkspaceChange, WorkspaceUsage};
 use sojourn_proto::v1::{Workspace, WorkspaceState};
 use std::collections::{BTreeMap, BTreeSet};

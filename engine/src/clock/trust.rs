@@ -3,7 +3,7 @@
 //! Clocks are compared by their *offset*: their time minus this node's steady clock, in microseconds. An offset stays the
 //! same until the clock is set.
 
-use sojourn_journey::time::{Span, Time};
+use sojourn_journey::data::time::{Span, Time};
 
 /// Clocks that differ by no more than this agree.
 pub const TOLERANCE: Span = Span::from_seconds(2);

@@ -1,8 +1,8 @@
 //! Converts the stored form of a customer's activity. Empty activity is omitted, so the encoding of records without any is
 //! unchanged.
 
-use sojourn_journey::activity::{Activity, Occurrences};
-use sojourn_journey::time::Time;
+use sojourn_journey::customers::activity::{Activity, Occurrences};
+use sojourn_journey::data::time::Time;
 use sojourn_proto::stored;
 
 pub(crate) fn activity_to(activity: &Activity) -> Option<stored::Activity> {

@@ -2,12 +2,12 @@
 
 use super::event::{action_to, by_to, status_to, timer_to};
 use super::value::{identifier_to, value_to};
-use sojourn_journey::execution::Execution;
-use sojourn_journey::expr::{ConditionPart, Holds};
-use sojourn_journey::notes::NoteKey;
-use sojourn_journey::plan::JourneyState;
+use sojourn_journey::customers::plan::JourneyState;
+use sojourn_journey::executions::execution::Execution;
+use sojourn_journey::executions::notes::NoteKey;
+use sojourn_journey::executions::why::{Explanation, Waiting, Way};
+use sojourn_journey::language::expr::{ConditionPart, Holds};
 use sojourn_journey::problem::{Code, Problem, Severity};
-use sojourn_journey::why::{Explanation, Waiting, Way};
 use sojourn_proto::v1;
 use std::collections::BTreeMap;
 
@@ -23,7 +23,7 @@ pub fn state_to(state: JourneyState) -> &'static str {
 
 pub fn execution_to(workspace: &str, e: &Execution, journey: JourneyState) -> v1::Execution {
     let id = e.id(workspace);
-    let values = |map: &BTreeMap<String, sojourn_journey::value::Value>| {
+    let values = |map: &BTreeMap<String, sojourn_journey::data::value::Value>| {
         map.iter().map(|(k, v)| (k.clone(), value_to(v))).collect()
     };
     v1::Execution {

@@ -1,7 +1,7 @@
 //! Converts a customer's archive of broadcasts.
 
 use super::{Unreadable, need};
-use sojourn_journey::broadcast::{Archive, ArchivedRun};
+use sojourn_journey::customers::broadcast::{Archive, ArchivedRun};
 use sojourn_proto::stored::{self, broadcast_archive::Group};
 
 pub(super) fn archive_to(archive: &Archive) -> stored::BroadcastArchive {

@@ -2,9 +2,9 @@
 
 use super::signal::{signal_from_stored, signal_to};
 use super::{Unreadable, need};
-use sojourn_journey::time::Time;
-use sojourn_journey::turn::ExecutionKey;
-use sojourn_journey::waiting::{EntryChange, Taken, Waiting};
+use sojourn_journey::customers::turn::ExecutionKey;
+use sojourn_journey::customers::waiting::{EntryChange, Taken, Waiting};
+use sojourn_journey::data::time::Time;
 use sojourn_proto::stored;
 use sojourn_proto::stored::entry_change::{Ending, Refused};
 

@@ -8,11 +8,11 @@ use super::split::{assigned_from, assigned_to};
 use super::unrendered::{context_from, context_to};
 use super::value::{identifier_from, identifier_to, value_from, value_to};
 use super::{Unreadable, need};
-use sojourn_journey::action_kind::ActionKind;
-use sojourn_journey::event::{Action, ActionOutcome, By, Cause, Event, EventKind};
-use sojourn_journey::execution::{Status, Timer, TimerKind};
-use sojourn_journey::time::Time;
-use sojourn_journey::trace_parent::TraceParent;
+use sojourn_journey::data::time::Time;
+use sojourn_journey::data::trace_parent::TraceParent;
+use sojourn_journey::executions::event::{Action, ActionOutcome, By, Cause, Event, EventKind};
+use sojourn_journey::executions::execution::{Status, Timer, TimerKind};
+use sojourn_journey::language::action_kind::ActionKind;
 use sojourn_proto::v1;
 use v1::event as wire;
 

@@ -1,7 +1,7 @@
 //! Converts a [`Fate`]: the effect that a signal had on one execution.
 
-use sojourn_journey::receipt::Fate;
-use sojourn_journey::turn::BareFate;
+use sojourn_journey::customers::turn::BareFate;
+use sojourn_journey::executions::receipt::Fate;
 use sojourn_proto::v1;
 
 #[inline]

@@ -1,7 +1,7 @@
 //! Converts the stored form of a shard's hourly counts.
 
-use sojourn_journey::tally::hourly::{HourCounts, Hourly, JourneyHours};
-use sojourn_journey::time::Time;
+use sojourn_journey::data::time::Time;
+use sojourn_journey::reports::tally::hourly::{HourCounts, Hourly, JourneyHours};
 use sojourn_proto::stored;
 
 /// Returns `None` until counting starts.

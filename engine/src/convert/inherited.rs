@@ -4,10 +4,10 @@ use super::migration::{pattern_from, pattern_to};
 use super::split::{assigned_from, assigned_to};
 use super::value::{identifier_from, identifier_to};
 use super::{Unreadable, need};
-use sojourn_journey::adoption::Milestone;
-use sojourn_journey::event::Inherited;
-use sojourn_journey::identifier::Origin;
-use sojourn_journey::time::Time;
+use sojourn_journey::customers::adoption::Milestone;
+use sojourn_journey::data::identifier::Origin;
+use sojourn_journey::data::time::Time;
+use sojourn_journey::executions::event::Inherited;
 use sojourn_proto::{stored, v1};
 
 pub(super) fn inherited_to(event: &Inherited) -> v1::event::Inherited {

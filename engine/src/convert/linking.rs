@@ -9,13 +9,13 @@ use crate::linking::route::Resolved;
 use crate::linking::{Answer, Routing};
 use crate::shard::customer::{CustomerState, pack, unpack};
 use bytes::Bytes;
-use sojourn_journey::customer::Customer;
-use sojourn_journey::decide::AttemptResult;
-use sojourn_journey::execution::Execution;
-use sojourn_journey::identifier::{ExecutionId, Origin};
+use sojourn_journey::customers::customer::Customer;
+use sojourn_journey::data::identifier::{ExecutionId, Origin};
+use sojourn_journey::data::signal::Identifier;
+use sojourn_journey::data::time::Time;
+use sojourn_journey::executions::decide::AttemptResult;
+use sojourn_journey::executions::execution::Execution;
 use sojourn_journey::linking::{Conflict, Latest, Link, LinkCause, Links};
-use sojourn_journey::signal::Identifier;
-use sojourn_journey::time::Time;
 use sojourn_proto::{stored, v1};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -357,7 +357,7 @@ pub fn result_from(result: &stored::ForwardedResult) -> AttemptResult {
     let text = result.text.clone();
     let next = Time(result.next);
     match result.kind() {
-        Kind::Done => match sojourn_journey::value::Value::from_json(&result.result) {
+        Kind::Done => match sojourn_journey::data::value::Value::from_json(&result.result) {
             Ok(result) => AttemptResult::Completed { detail: text, result },
             Err(_) => AttemptResult::Done { detail: text },
         },

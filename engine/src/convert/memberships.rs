@@ -1,10 +1,10 @@
 //! Converts a customer's memberships, which are stored in columns to keep them small.
 
 use super::{Unreadable, need};
-use sojourn_journey::audience::{
+use sojourn_journey::customers::audience::{
     ArmedDate, Cause, Departure, DepartureKind, Key, Membership, Memberships, Record, Tally,
 };
-use sojourn_journey::time::Time;
+use sojourn_journey::data::time::Time;
 use sojourn_proto::stored;
 
 const MEMBER: u8 = 1;

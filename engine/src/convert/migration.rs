@@ -3,9 +3,9 @@
 use super::event::{action_from, action_to, by_from, by_to, timer_from, timer_to};
 use super::value::{value_from, value_to};
 use super::{Unreadable, need};
-use sojourn_journey::execution::RecentSignal;
-use sojourn_journey::migration::{Carried, Migrated, Migration, MovedNote};
-use sojourn_journey::time::Time;
+use sojourn_journey::data::time::Time;
+use sojourn_journey::executions::execution::RecentSignal;
+use sojourn_journey::executions::migration::{Carried, Migrated, Migration, MovedNote};
 use sojourn_proto::v1::event::migrated as wire;
 use sojourn_proto::{stored, v1};
 

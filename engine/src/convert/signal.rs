@@ -2,11 +2,11 @@
 
 use super::Unreadable;
 use super::value::{identifier_from, identifier_to};
+use sojourn_journey::data::signal::{Identifier, Signal};
+use sojourn_journey::data::time::Time;
+use sojourn_journey::data::trace_parent::TraceParent;
+use sojourn_journey::data::value::Value;
 use sojourn_journey::limits;
-use sojourn_journey::signal::{Identifier, Signal};
-use sojourn_journey::time::Time;
-use sojourn_journey::trace_parent::TraceParent;
-use sojourn_journey::value::Value;
 use sojourn_proto::v1;
 use std::collections::BTreeMap;
 

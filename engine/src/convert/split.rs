@@ -1,9 +1,9 @@
 //! Converts customers' assignments to split groups, the groups' counters, and experiment reports.
 
-use sojourn_journey::experiment::{Difference, GroupResult, Measure, Period};
-use sojourn_journey::split::{Assigned, Assignment, Assignments, CONVERTED, Target};
-use sojourn_journey::tally::{GroupTally, SplitTally};
-use sojourn_journey::time::Time;
+use sojourn_journey::data::time::Time;
+use sojourn_journey::executions::split::{Assigned, Assignment, Assignments, CONVERTED, Target};
+use sojourn_journey::reports::experiment::{Difference, GroupResult, Measure, Period};
+use sojourn_journey::reports::tally::{GroupTally, SplitTally};
 use sojourn_proto::{stored, v1};
 
 pub(super) fn assigned_to(assigned: &Assigned) -> v1::event::Assigned {

@@ -18,15 +18,15 @@ use super::split::{assigned_from, assigned_to, assignments_from, assignments_to}
 use super::unrendered::{context_from, context_to};
 use super::value::{identifier_from, identifier_to, value_from, value_to};
 use super::{Unreadable, need};
-use sojourn_journey::adoption::Past;
-use sojourn_journey::customer::{Attribute, Customer, CustomerChange, Run};
-use sojourn_journey::early::EarlyFact;
-use sojourn_journey::execution::{
+use sojourn_journey::customers::adoption::Past;
+use sojourn_journey::customers::customer::{Attribute, Customer, CustomerChange, Run};
+use sojourn_journey::customers::early::EarlyFact;
+use sojourn_journey::data::signal::Identifier;
+use sojourn_journey::data::time::Time;
+use sojourn_journey::data::value::Value;
+use sojourn_journey::executions::execution::{
     Execution, Fact, Failed, Incident, Owed, RecentSignal, Stamp, Visit,
 };
-use sojourn_journey::signal::Identifier;
-use sojourn_journey::time::Time;
-use sojourn_journey::value::Value;
 use sojourn_proto::stored;
 use std::collections::BTreeMap;
 
@@ -407,8 +407,8 @@ pub fn change_from(change: stored::CustomerChange) -> Result<CustomerChange, Unr
 mod tests {
     use super::*;
     use prost::Message;
-    use sojourn_journey::event::{Action, ActionOutcome, By, Event, EventKind};
-    use sojourn_journey::evolve::evolve;
+    use sojourn_journey::executions::event::{Action, ActionOutcome, By, Event, EventKind};
+    use sojourn_journey::executions::evolve::evolve;
 
     #[test]
     fn retried_and_failed_actions_survive_storage() {
@@ -417,7 +417,7 @@ mod tests {
         let action = |n: u8| {
             EventKind::Action(Action {
                 place: format!("stage/one/enter/{n}"),
-                kind: sojourn_journey::action_kind::ActionKind::Webhook,
+                kind: sojourn_journey::language::action_kind::ActionKind::Webhook,
                 to: "hook".into(),
                 body: vec![b'{', b'}'],
                 awaited: Some("score".into()),

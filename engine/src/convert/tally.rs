@@ -3,7 +3,7 @@
 use super::Unreadable;
 use super::event::{status_from, status_to};
 use super::split::{counter_from, counter_to};
-use sojourn_journey::tally::{
+use sojourn_journey::reports::tally::{
     Engagement, EntryTally, JourneyTally, MessageTally, Sketch, StageTally, Tally,
 };
 use sojourn_proto::stored;

@@ -3,12 +3,12 @@
 use super::api::why_to;
 use super::event::{action_to, event_to, fate_to};
 use super::signal::signal_to;
-use sojourn_journey::plan::JourneyState;
-use sojourn_journey::receipt::fate;
-use sojourn_journey::signal::Identifier;
-use sojourn_journey::simulate::{Key, PartOutcome, Recorded};
-use sojourn_journey::testfile::{Cause, Next, NextSignal, TrialDecision, TriedStep};
-use sojourn_journey::value::Value;
+use sojourn_journey::customers::plan::JourneyState;
+use sojourn_journey::data::signal::Identifier;
+use sojourn_journey::data::value::Value;
+use sojourn_journey::executions::receipt::fate;
+use sojourn_journey::testing::simulate::{Key, PartOutcome, Recorded};
+use sojourn_journey::testing::testfile::{Cause, Next, NextSignal, TrialDecision, TriedStep};
 use sojourn_proto::v1;
 
 pub fn step_to(workspace: &str, step: TriedStep<'_>) -> v1::TriedStep {

@@ -2,7 +2,7 @@
 
 use super::Unreadable;
 use super::signal::{signal_from_stored, signal_to};
-use sojourn_journey::execution::Unrendered;
+use sojourn_journey::executions::execution::Unrendered;
 use sojourn_proto::v1::event::unrendered::Context;
 
 pub(super) fn context_to(context: &Unrendered) -> Context {

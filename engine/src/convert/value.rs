@@ -1,9 +1,9 @@
 //! Converts expression values and identifiers to and from protobuf.
 
 use super::{Unreadable, need};
-use sojourn_journey::signal::Identifier;
-use sojourn_journey::time::{Span, Time};
-use sojourn_journey::value::Value;
+use sojourn_journey::data::signal::Identifier;
+use sojourn_journey::data::time::{Span, Time};
+use sojourn_journey::data::value::Value;
 use sojourn_proto::v1;
 use v1::value::Kind;
 

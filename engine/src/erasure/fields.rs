@@ -2,8 +2,8 @@
 //! field's name whose address it holds.
 
 use crate::catalog::address::Recipients;
-use sojourn_journey::customer::Customer;
-use sojourn_journey::value::Value;
+use sojourn_journey::customers::customer::Customer;
+use sojourn_journey::data::value::Value;
 
 const EMAIL: &str = "email mail emailaddress";
 const PHONE: &str =

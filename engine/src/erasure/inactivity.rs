@@ -2,9 +2,9 @@
 
 use crate::catalog::View;
 use crate::shard::customer::CustomerState;
-use sojourn_journey::audience::Audiences;
-use sojourn_journey::execution::Status;
-use sojourn_journey::time::Time;
+use sojourn_journey::customers::audience::Audiences;
+use sojourn_journey::data::time::Time;
+use sojourn_journey::executions::execution::Status;
 
 /// Why a customer is kept, however long they have been inactive.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

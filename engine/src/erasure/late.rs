@@ -2,14 +2,14 @@
 //! recreate the customer.
 
 use crate::request::Reply;
-use sojourn_journey::address::ADDRESSES;
-use sojourn_journey::contact::consent::{self, UNSUBSCRIBED};
-use sojourn_journey::reason::Reason;
-use sojourn_journey::signal::Signal;
+use sojourn_journey::customers::address::ADDRESSES;
+use sojourn_journey::customers::contact::consent::{self, UNSUBSCRIBED};
+use sojourn_journey::data::reason::Reason;
+use sojourn_journey::data::signal::Signal;
 
 /// The cause with which a signal from before an erasure is refused.
 pub const ERASED: &str = "erased";
-pub use sojourn_journey::reason::NOT_RECORDED;
+pub use sojourn_journey::data::reason::NOT_RECORDED;
 
 /// Words in a signal's type that name a channel or a provider of messages.
 const CHANNELS: &str = "email mail sms whatsapp push sendgrid twilio mailgun postmark ses resend mandrill mailchimp \

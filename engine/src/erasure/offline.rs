@@ -10,7 +10,7 @@ use crate::shard::read;
 use crate::shard::state::Verdict;
 use bytes::Bytes;
 use sojourn_cluster::Position;
-use sojourn_journey::signal::Identifier;
+use sojourn_journey::data::signal::Identifier;
 use sojourn_proto::stored::{self, link_step::Step};
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;

@@ -11,12 +11,12 @@ use crate::shard::customer::{Bucket, CustomerState, Slot, chain, customer_of};
 use crate::shard::decision::Decision;
 use crate::shard::state::{ShardState, Verdict};
 use bytes::Bytes;
-use sojourn_journey::customer::Customer;
-use sojourn_journey::event::{Event, EventKind};
-use sojourn_journey::execution::Status;
-use sojourn_journey::signal::Identifier;
-use sojourn_journey::tally::hourly::Occurrence;
-use sojourn_journey::time::Time;
+use sojourn_journey::customers::customer::Customer;
+use sojourn_journey::data::signal::Identifier;
+use sojourn_journey::data::time::Time;
+use sojourn_journey::executions::event::{Event, EventKind};
+use sojourn_journey::executions::execution::Status;
+use sojourn_journey::reports::tally::hourly::Occurrence;
 use sojourn_proto::stored;
 use std::sync::Arc;
 

@@ -5,11 +5,13 @@ use crate::messages::{self, event_id, execution_of, type_of};
 use crate::shard::decision::Decision;
 use bytes::Bytes;
 use serde_json::{Value, json};
-use sojourn_journey::broadcast;
-use sojourn_journey::contact::consent::{CHANGED_SIGNAL, resubscribed_at, unsubscribed_at};
-use sojourn_journey::contact::reader::bare;
-use sojourn_journey::customer::Customer;
-use sojourn_journey::time::Time;
+use sojourn_journey::customers::broadcast;
+use sojourn_journey::customers::contact::consent::{
+    CHANGED_SIGNAL, resubscribed_at, unsubscribed_at,
+};
+use sojourn_journey::customers::contact::reader::bare;
+use sojourn_journey::customers::customer::Customer;
+use sojourn_journey::data::time::Time;
 use sojourn_proto::stored::{StreamedSuppression, cause::Cause, link_step::Step};
 use sojourn_proto::v1;
 use xxhash_rust::xxh3::xxh3_128;

@@ -8,8 +8,8 @@ use crate::shard::customer::CustomerState;
 use crate::shard::decision::Decision;
 use bytes::Bytes;
 use prost::Message;
-use sojourn_journey::event::{Event, EventKind};
-use sojourn_journey::identifier::ExecutionId;
+use sojourn_journey::data::identifier::ExecutionId;
+use sojourn_journey::executions::event::{Event, EventKind};
 use sojourn_proto::stored::{self, cause::Cause, link_step::Step};
 use std::collections::BTreeSet;
 

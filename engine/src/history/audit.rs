@@ -12,7 +12,7 @@ use parking_lot::Mutex;
 use prost::Message;
 use sojourn_cluster::HistoryPieces;
 use sojourn_cluster::blocking::DiskMutex;
-use sojourn_journey::time::Time;
+use sojourn_journey::data::time::Time;
 use sojourn_proto::stored::{AuditRecord, AuditRecords};
 use std::ops::Bound;
 use std::sync::Arc;

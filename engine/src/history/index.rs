@@ -13,7 +13,7 @@ use super::store::{Store, be32, be64};
 use super::waiting::{Batch, RecordPosition, RunKey};
 use bytes::{Buf, BufMut, Bytes};
 use prost::Message;
-use sojourn_journey::time::{Span, Time};
+use sojourn_journey::data::time::{Span, Time};
 use sojourn_proto::stored;
 
 /// The format byte before each value in `ended` and `unmatched`. Packed customers have their own format byte.

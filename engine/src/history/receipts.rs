@@ -7,7 +7,7 @@ use super::fault::Damaged;
 use super::store::{DAY_PREFIX, Store, be32, be64, options};
 use super::waiting::{Receipts, RecordPosition};
 use sojourn_cluster::blocking::in_place;
-use sojourn_journey::time::Time;
+use sojourn_journey::data::time::Time;
 use std::collections::VecDeque;
 use std::sync::atomic::Ordering;
 

@@ -8,7 +8,7 @@ use super::store::be64;
 use super::{Damaged, Record, Store};
 use crate::limits::STREAM_KEPT;
 use crate::wire::{field, fields};
-use sojourn_journey::time::Time;
+use sojourn_journey::data::time::Time;
 
 const READING: &str = "reading the index of event streams";
 /// How many expired entries are removed in one write.

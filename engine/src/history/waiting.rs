@@ -5,7 +5,7 @@ use super::{Record, UnmatchedRows};
 use crate::expiry::Trim;
 use crate::hashing::HashMap;
 use bytes::{Buf, Bytes};
-use sojourn_journey::time::Time;
+use sojourn_journey::data::time::Time;
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 use std::sync::Arc;

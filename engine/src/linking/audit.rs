@@ -5,7 +5,7 @@ use super::record::RecordState;
 use crate::convert::linking::{merge_from, packed_from};
 use crate::shard::customer::CustomerState;
 use crate::shard::read::{self, ReadError, Replica};
-use sojourn_journey::signal::Identifier;
+use sojourn_journey::data::signal::Identifier;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The records of a shard that have taken part in a merge, including evicted ones.

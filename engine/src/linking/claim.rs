@@ -9,9 +9,9 @@ use super::{Answer, Records, Step, ask, input, owed};
 use crate::convert::linking::{cause_to, merge_to};
 use crate::request::{CustomerKey, Reply};
 use crate::shard::decision::Decision;
-use sojourn_journey::customer::Customer;
+use sojourn_journey::customers::customer::Customer;
+use sojourn_journey::data::signal::{Identifier, Signal};
 use sojourn_journey::linking::{LinkCause, Route, Settings};
-use sojourn_journey::signal::{Identifier, Signal};
 use sojourn_proto::stored::{self, cause::Cause, link_step};
 use tokio::time::Instant;
 

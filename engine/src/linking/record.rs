@@ -5,11 +5,11 @@ use crate::convert::linking::{merge_from, packed_from};
 use crate::convert::{Unreadable, need};
 use crate::erasure::mentions::Mentions;
 use crate::shard::customer::CustomerState;
-use sojourn_journey::customer::Customer;
-use sojourn_journey::execution::Execution;
-use sojourn_journey::identifier::ExecutionId;
-use sojourn_journey::signal::Identifier;
-use sojourn_journey::tally::Tally;
+use sojourn_journey::customers::customer::Customer;
+use sojourn_journey::data::identifier::ExecutionId;
+use sojourn_journey::data::signal::Identifier;
+use sojourn_journey::executions::execution::Execution;
+use sojourn_journey::reports::tally::Tally;
 use sojourn_proto::stored::{self, link_step::Step};
 use std::sync::Arc;
 

@@ -8,12 +8,12 @@ use crate::request::Input;
 use crate::shard::context::ShardContext;
 use crate::shard::customer::CustomerState;
 use serde::{Deserialize, Serialize};
-use sojourn_journey::action_kind::Destination;
-use sojourn_journey::decide::AttemptResult;
-use sojourn_journey::event::Action;
-use sojourn_journey::execution::Execution;
+use sojourn_journey::data::value::Value;
+use sojourn_journey::executions::decide::AttemptResult;
+use sojourn_journey::executions::event::Action;
+use sojourn_journey::executions::execution::Execution;
 use sojourn_journey::feature::Feature;
-use sojourn_journey::value::Value;
+use sojourn_journey::language::action_kind::Destination;
 use sojourn_proto::v1::MessageEvent;
 
 /// The maximum number of characters of a subject that are recorded.

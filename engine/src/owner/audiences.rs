@@ -10,7 +10,7 @@ use crate::request::{CustomerKey, Input, Reply, Responder};
 use crate::shard::context::ShardContext;
 use crate::shard::customer::CustomerState;
 use crate::shard::read::{self, ReadError};
-use sojourn_journey::time::{Span, Time};
+use sojourn_journey::data::time::{Span, Time};
 use std::ops::Bound;
 use std::sync::Arc;
 use std::time::Duration;

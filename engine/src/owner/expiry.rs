@@ -10,10 +10,10 @@ use crate::request::{CustomerKey, Input};
 use crate::shard::context::ShardContext;
 use crate::shard::read::ReadError;
 use crate::{audience, limits};
-use sojourn_journey::customer::Run;
-use sojourn_journey::identifier::ExecutionId;
-use sojourn_journey::signal::Identifier;
-use sojourn_journey::time::{Span, Time};
+use sojourn_journey::customers::customer::Run;
+use sojourn_journey::data::identifier::ExecutionId;
+use sojourn_journey::data::signal::Identifier;
+use sojourn_journey::data::time::{Span, Time};
 use std::time::Duration;
 use tokio::time::Instant;
 

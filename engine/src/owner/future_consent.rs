@@ -8,8 +8,8 @@ use super::time_repair::decide_all;
 use crate::actors::session::Session;
 use crate::request::Input;
 use crate::shard::customer::CustomerState;
-use sojourn_journey::contact::consent::resubscribed_at;
-use sojourn_journey::time::Time;
+use sojourn_journey::customers::contact::consent::resubscribed_at;
+use sojourn_journey::data::time::Time;
 use std::time::Duration;
 
 /// The pause after a pass that could not finish.

@@ -5,7 +5,7 @@ use crate::actions::work_board::WorkItem;
 use crate::convert::linking::result_to;
 use crate::linking::owed;
 use crate::request::{Input, Reply, Responder};
-use sojourn_journey::decide::AttemptResult;
+use sojourn_journey::executions::decide::AttemptResult;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::oneshot;

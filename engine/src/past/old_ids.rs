@@ -10,7 +10,7 @@ use crate::shard::decision::Decision;
 use crate::shard::read::{ReadError, decisions_at, records_while};
 use crate::table::decision::Outline;
 use crate::wire::field;
-use sojourn_journey::time::{Span, Time};
+use sojourn_journey::data::time::{Span, Time};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 

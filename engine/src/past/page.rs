@@ -12,9 +12,9 @@ use crate::shard::decision::Decision;
 use crate::shard::read::{self, ReadError};
 use crate::wire;
 use prost::Message;
-use sojourn_journey::audience::notice_of;
+use sojourn_journey::customers::audience::notice_of;
+use sojourn_journey::customers::notice::is_internal;
 use sojourn_journey::feature::Feature;
-use sojourn_journey::notice::is_internal;
 use sojourn_proto::stored::{DecisionId, PastPage, PastRequest, PastSignal, cause::Cause};
 
 /// A page ends with the log entry in which it reaches this size.
@@ -151,7 +151,8 @@ fn from_history(
         }
         let mut signal = match decision.cause {
             Cause::Signal(sent)
-                if !decision.traced && sent.r#type == sojourn_journey::broadcast::ENROLLED =>
+                if !decision.traced
+                    && sent.r#type == sojourn_journey::customers::broadcast::ENROLLED =>
             {
                 None
             }

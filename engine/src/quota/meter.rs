@@ -3,7 +3,7 @@
 use super::{Daily, is_future_day};
 use crate::clock::trust::TOLERANCE;
 use parking_lot::Mutex;
-use sojourn_journey::time::{Span, Time};
+use sojourn_journey::data::time::{Span, Time};
 use sojourn_proto::stored::{ProcessUsage, UsageReport, WorkspaceUsage};
 use std::collections::BTreeMap;
 use std::hash::{BuildHasher, RandomState};

@@ -1,6 +1,6 @@
 use super::{Allowance, Daily, Meters};
 use crate::catalog::workspaces::with_defaults;
-use sojourn_journey::time::{Span, Time};
+use sojourn_journey::data::time::{Span, Time};
 use sojourn_proto::stored::UsageReport;
 use sojourn_proto::v1::{Quotas, Workspace};
 use std::time::Duration;

@@ -3,7 +3,7 @@
 
 mod encode;
 
-pub use sojourn_journey::turn::DecisionPart;
+pub use sojourn_journey::customers::turn::DecisionPart;
 
 use super::customer::DecisionId;
 use crate::convert::event::{bare_fate_from, event_from_stored};
@@ -14,17 +14,17 @@ use crate::convert::value::identifier_from;
 use crate::convert::{Unreadable, need};
 use bytes::Bytes;
 use prost::Message;
-use sojourn_journey::customer::{Customer, CustomerChange};
-use sojourn_journey::execution::Execution;
-use sojourn_journey::identifier::{ExecutionId, slot_hash};
-use sojourn_journey::reason::Reason;
-use sojourn_journey::signal::Identifier;
-use sojourn_journey::tally::Engagement;
-use sojourn_journey::time::Time;
+use sojourn_journey::customers::customer::{Customer, CustomerChange};
+use sojourn_journey::data::identifier::{ExecutionId, slot_hash};
+use sojourn_journey::data::reason::Reason;
+use sojourn_journey::data::signal::Identifier;
+use sojourn_journey::data::time::Time;
+use sojourn_journey::executions::execution::Execution;
+use sojourn_journey::reports::tally::Engagement;
 use sojourn_proto::stored;
 use std::sync::Arc;
 
-pub use sojourn_journey::reason::{BACKDATED_CONSENT, TIME_REPAIR};
+pub use sojourn_journey::data::reason::{BACKDATED_CONSENT, TIME_REPAIR};
 
 /// The result of one input for one customer. It is applied atomically.
 #[derive(Clone, Debug)]

@@ -5,8 +5,8 @@ use crate::convert::Unreadable;
 use crate::convert::signal::signal_from_stored;
 use crate::wire::field;
 use prost::Message;
-use sojourn_journey::marks::{Conditions, Sources, text_of};
-use sojourn_journey::value::Value;
+use sojourn_journey::data::value::Value;
+use sojourn_journey::reports::marks::{Conditions, Sources, text_of};
 use sojourn_paths::definition::fits;
 use sojourn_proto::v1::{self, table_column::Kind};
 

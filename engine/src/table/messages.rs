@@ -6,7 +6,7 @@ use crate::convert::Unreadable;
 use crate::limits::DEFERRED_DECISION_BYTES;
 use crate::messages::{Follower, OWN_SOURCE, decode};
 use crate::wire::{field, fields, take_bytes};
-use sojourn_journey::signal::FEEDBACK;
+use sojourn_journey::data::signal::FEEDBACK;
 use sojourn_proto::v1::{MessageEvent, message_event::Kind};
 
 // Protobuf field numbers of event kinds in `v1::Event`, and of the action outcome `skipped`.

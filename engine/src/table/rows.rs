@@ -7,7 +7,7 @@
 
 use crate::wire::{take_bytes, take_fixed, take_varint};
 use prost::encoding::encode_varint;
-use sojourn_journey::identifier::ExecutionId;
+use sojourn_journey::data::identifier::ExecutionId;
 use sojourn_paths::Ending;
 
 // These columns are added without being requested, so their indexes lie beyond all requested columns. Earlier releases

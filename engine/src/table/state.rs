@@ -9,9 +9,9 @@ use crate::convert::value::{identifier_from, value_from};
 use crate::shard::customer::CustomerState;
 use crate::wire::{Field, field, fields};
 use prost::Message;
-use sojourn_journey::customer::Customer;
-use sojourn_journey::identifier::customer_hash;
-use sojourn_journey::value::Value;
+use sojourn_journey::customers::customer::Customer;
+use sojourn_journey::data::identifier::customer_hash;
+use sojourn_journey::data::value::Value;
 use sojourn_proto::v1;
 
 /// A customer of the requested workspace.

@@ -11,14 +11,14 @@ use sojourn_engine::shard::env::ShardEnv;
 use sojourn_engine::shard::machine::ShardMachine;
 use sojourn_engine::shard::read::{self, Replica};
 use sojourn_engine::shard::state::Shared;
-use sojourn_journey::compile::{Journey, Known};
-use sojourn_journey::compiled::Compiled;
-use sojourn_journey::customer::Customer;
-use sojourn_journey::decide::{Input, Moment, decide};
-use sojourn_journey::enter::enter;
-use sojourn_journey::identifier::customer_hash;
-use sojourn_journey::signal::{Identifier, Signal};
-use sojourn_journey::time::{Span, Time};
+use sojourn_journey::customers::customer::Customer;
+use sojourn_journey::data::identifier::customer_hash;
+use sojourn_journey::data::signal::{Identifier, Signal};
+use sojourn_journey::data::time::{Span, Time};
+use sojourn_journey::executions::decide::{Input, Moment, decide};
+use sojourn_journey::executions::enter::enter;
+use sojourn_journey::language::compile::{Journey, Known};
+use sojourn_journey::language::compiled::Compiled;
 use sojourn_proto::{cluster, stored, v1};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -222,7 +222,7 @@ pub struct Everything {
     pub timelines: Vec<Timeline>,
     pub receipts: Vec<u64>,
     pub customers: Vec<Arc<sojourn_engine::shard::customer::Bucket>>,
-    pub ended: Vec<((u64, u64, u32), sojourn_journey::execution::Execution)>,
+    pub ended: Vec<((u64, u64, u32), sojourn_journey::executions::execution::Execution)>,
     pub unmatched: Vec<stored::UnmatchedSignal>,
 }
 

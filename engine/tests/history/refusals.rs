@@ -4,7 +4,7 @@ use super::fixtures::*;
 use bytes::Bytes;
 use prost::Message;
 use sojourn_cluster::Machine;
-use sojourn_journey::time::Span;
+use sojourn_journey::data::time::Span;
 use sojourn_proto::stored::{self, HistoryItem, HistoryPiece, history_item::Item};
 
 /// Encodes a piece for sending.

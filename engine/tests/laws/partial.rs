@@ -8,7 +8,7 @@ use crate::script::{Step, WORKSPACE};
 use sojourn_engine::audience::{caught_up, filled};
 use sojourn_engine::shard::customer::{CustomerState, pack};
 use sojourn_engine::shard::scan::Detail;
-use sojourn_journey::audience::{Audience, Audiences};
+use sojourn_journey::customers::audience::{Audience, Audiences};
 use std::sync::Arc;
 
 fn generate(random: &mut Random) -> Vec<Step> {

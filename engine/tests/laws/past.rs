@@ -9,12 +9,12 @@ use crate::script::{self, IDENTIFIERS, Operation, Step, object};
 use serde_json::json;
 use sojourn_engine::request::Reply;
 use sojourn_engine::shard::customer::CustomerState;
-use sojourn_journey::decide::CommandKind;
-use sojourn_journey::event::EventKind;
-use sojourn_journey::migration::Migration;
-use sojourn_journey::signal::{Identifier, Signal};
-use sojourn_journey::time::{Span, Time};
-use sojourn_journey::value::Value;
+use sojourn_journey::data::signal::{Identifier, Signal};
+use sojourn_journey::data::time::{Span, Time};
+use sojourn_journey::data::value::Value;
+use sojourn_journey::executions::decide::CommandKind;
+use sojourn_journey::executions::event::EventKind;
+use sojourn_journey::executions::migration::Migration;
 use std::collections::BTreeMap;
 
 const PERIOD: Span = Span::from_seconds(3 * DAY);

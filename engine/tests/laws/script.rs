@@ -6,13 +6,13 @@ use crate::generators::scenario::{self, Row, Scenario};
 use crate::journeys::{Disguise, EVERYTHING, random_list};
 use crate::random::Random;
 use serde_json::json;
-use sojourn_journey::decide::{Command, CommandKind};
-use sojourn_journey::execution::Execution;
+use sojourn_journey::data::signal::{Identifier, Signal};
+use sojourn_journey::data::time::{Span, Time};
+use sojourn_journey::data::value::Value;
+use sojourn_journey::executions::decide::{Command, CommandKind};
+use sojourn_journey::executions::execution::Execution;
+use sojourn_journey::executions::migration::Migration;
 use sojourn_journey::linking::Settings;
-use sojourn_journey::migration::Migration;
-use sojourn_journey::signal::{Identifier, Signal};
-use sojourn_journey::time::{Span, Time};
-use sojourn_journey::value::Value;
 use std::collections::BTreeMap;
 use std::fmt;
 
@@ -97,7 +97,7 @@ impl Operation {
 
 /// The time at which every script starts.
 pub fn start() -> Time {
-    Time::parse(sojourn_journey::testfile::DEFAULT_START).expect("a time")
+    Time::parse(sojourn_journey::testing::testfile::DEFAULT_START).expect("a time")
 }
 
 pub fn identity() -> Settings {

@@ -6,7 +6,7 @@ use sojourn_engine::shard::awake::NEW_MAX;
 use sojourn_engine::shard::customer::{Slot, pack};
 use sojourn_engine::shard::decision::Decision;
 use sojourn_engine::shard::state::{Lookup, ShardState, Verdict, idle_before};
-use sojourn_journey::identifier::customer_hash;
+use sojourn_journey::data::identifier::customer_hash;
 use std::time::Duration;
 use tokio::time::Instant;
 

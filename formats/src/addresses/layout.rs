@@ -7,7 +7,7 @@ use crate::consent::{Channel, address_channel};
 use crate::table::PREAMBLE;
 use crate::table::list::Row;
 use crate::values::{fold, squash};
-use sojourn_journey::phone::Phone;
+use sojourn_journey::data::phone::Phone;
 
 pub(super) struct Layout {
     /// Empty if the file has no header.

@@ -9,7 +9,7 @@ use crate::cells;
 use crate::table::list::Row;
 use crate::values::squash;
 use crate::whole_numbers::{check_precision, whole_number};
-use sojourn_journey::signal::Identifier;
+use sojourn_journey::data::signal::Identifier;
 use sojourn_proto::v1::{self, ErasureList, ErasureRow, ReadErasureListRequest};
 use std::collections::HashMap;
 

@@ -3,7 +3,7 @@
 use super::email_address;
 use crate::consent::{Channel, Finding, Verdict, latest_time};
 use crate::table::list::Row;
-use sojourn_journey::phone::Phone;
+use sojourn_journey::data::phone::Phone;
 use sojourn_proto::v1::ImportedOptOut;
 
 /// `addresses` are the columns with the person's own addresses, and `has_key` is whether the row identifies a customer.

@@ -10,8 +10,8 @@ use super::{Channel, ConsentAnswers, ConsentReader, FileKind, Verdict, address_c
 use crate::{Mapping, OpenError, ReadSettings, Reader, names};
 use jiff::Timestamp;
 use serde_json::{Map, Value};
-use sojourn_journey::contact::consent::UNSUBSCRIBED;
-use sojourn_journey::phone::Phone;
+use sojourn_journey::customers::contact::consent::UNSUBSCRIBED;
+use sojourn_journey::data::phone::Phone;
 use sojourn_proto::v1::{self, ConsentColumn, Suppression, SuppressionReason};
 use sojourn_sdk::Signal;
 use std::collections::{BTreeMap, HashMap};

@@ -4,8 +4,8 @@ use super::Unreadable;
 use super::evaluate::parse;
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD_NO_PAD;
-use sojourn_journey::expr::{DecodeError, Decoder};
-use sojourn_journey::value::Value;
+use sojourn_journey::data::value::Value;
+use sojourn_journey::language::expr::{DecodeError, Decoder};
 
 pub(super) static DECODERS: [Decoder; 2] =
     [Decoder { name: "json", decode: json }, Decoder { name: "base64", decode: base64 }];

@@ -5,13 +5,13 @@ use super::each::{self, Level};
 use super::person;
 use super::records::Rules;
 use super::verify::{self, Verify};
-use sojourn_journey::address::ADDRESSES;
-use sojourn_journey::document::{self, Key, Node, NodeKind};
-use sojourn_journey::expr::Expression;
-use sojourn_journey::expr::allowance;
+use sojourn_journey::customers::address::ADDRESSES;
+use sojourn_journey::data::signal::Identifier;
 use sojourn_journey::feature::Feature;
+use sojourn_journey::language::document::{self, Key, Node, NodeKind};
+use sojourn_journey::language::expr::Expression;
+use sojourn_journey::language::expr::allowance;
 use sojourn_journey::limits::{ATTRIBUTES, SIGNAL_IDENTIFIERS};
-use sojourn_journey::signal::Identifier;
 use std::cell::{Cell, RefCell};
 
 /// The maximum size of a hook document.

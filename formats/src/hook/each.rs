@@ -4,8 +4,8 @@ use super::definition::{Choice, Entry, ITEM, REQUEST_NAMES};
 use super::evaluate::{EVENT_BUDGET, REQUEST_BUDGET, into_list, sources};
 use super::reader::Reader;
 use super::{EVENTS, Skip, Unreadable, too_many_events};
-use sojourn_journey::expr::Expression;
-use sojourn_journey::value::Value;
+use sojourn_journey::data::value::Value;
+use sojourn_journey::language::expr::Expression;
 
 /// The maximum nesting depth of `each`.
 const LEVELS: usize = 6;

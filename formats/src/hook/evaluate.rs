@@ -7,10 +7,10 @@ use super::request::Request;
 use super::{Event, Items, Skip, Unreadable, composite_id, each, form, not_json, read_time};
 use crate::names;
 use crate::{json, numbers};
-use sojourn_journey::contact::consent::UNSUBSCRIBED;
-use sojourn_journey::expr::{Base, Expression};
+use sojourn_journey::customers::contact::consent::UNSUBSCRIBED;
+use sojourn_journey::data::value::Value;
+use sojourn_journey::language::expr::{Base, Expression};
 use sojourn_journey::limits::SIGNAL_DATA_BYTES;
-use sojourn_journey::value::Value;
 use sojourn_proto::v1;
 use std::collections::BTreeMap;
 
@@ -327,7 +327,7 @@ impl Definition {
         };
         let zone = reader
             .text("zone", &self.zone)?
-            .map(|name| sojourn_journey::reading::zone_or_offset(&name));
+            .map(|name| sojourn_journey::data::reading::zone_or_offset(&name));
         let zone = zone.transpose().map_err(|why| format!("zone: {why}"))?;
         read_time("time", &text, zone).map(Some).map_err(|error| {
             // The error suggests a command-line flag. Refer to the document's `zone` instead.

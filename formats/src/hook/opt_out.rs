@@ -1,9 +1,9 @@
 //! The opt-outs, complaints and bounces in a request. They are read separately from its signals, so that they survive
 //! whatever stops a signal.
 
-use sojourn_journey::contact::consent;
-use sojourn_journey::signal::Signal;
-use sojourn_journey::value::Value;
+use sojourn_journey::customers::contact::consent;
+use sojourn_journey::data::signal::Signal;
+use sojourn_journey::data::value::Value;
 use sojourn_proto::v1;
 use std::collections::BTreeMap;
 use std::fmt;

@@ -3,11 +3,11 @@
 use super::definition::{Choice, Definition, Entry, ITEM};
 use super::evaluate::{into_list, scalar};
 use super::reader::Reader;
-use sojourn_journey::address::ADDRESSES;
-use sojourn_journey::expr::Expression;
+use sojourn_journey::customers::address::ADDRESSES;
+use sojourn_journey::data::placeholder::is_placeholder;
+use sojourn_journey::data::signal::Identifier;
+use sojourn_journey::language::expr::Expression;
 use sojourn_journey::limits::CUSTOMER_IDENTIFIERS;
-use sojourn_journey::placeholder::is_placeholder;
-use sojourn_journey::signal::Identifier;
 use sojourn_proto::v1;
 
 /// The details of an event's person.

@@ -7,7 +7,7 @@ use crate::names;
 use crate::{RowError, identifiers, json};
 use serde_json::value::RawValue;
 use serde_json::{Map, Value};
-use sojourn_journey::contact::consent::UNSUBSCRIBED_SIGNAL;
+use sojourn_journey::customers::contact::consent::UNSUBSCRIBED_SIGNAL;
 use sojourn_proto::v1;
 
 /// Converts a JSON body with one event to a signal. `id` is used if the hook maps no ID.
@@ -213,7 +213,7 @@ fn text(body: &RawValue, at: &str, what: &str) -> Result<String, RowError> {
 fn time(hook: &v1::Hook, body: &RawValue, at: &str) -> Result<i64, RowError> {
     let zone = Some(hook.time_zone.as_str())
         .filter(|name| !name.is_empty())
-        .map(sojourn_journey::reading::zone_or_offset)
+        .map(sojourn_journey::data::reading::zone_or_offset)
         .transpose()
         .map_err(|why| RowError::new(at, why))?;
     read_time(at, &text(body, at, "a time")?, zone)

@@ -2,9 +2,9 @@
 
 use super::evaluate::{into_list, parse};
 use super::{Event, Items, Request, Unreadable};
-use sojourn_journey::contact::unconfirmed::UNVERIFIED;
-use sojourn_journey::signal::Identifier;
-use sojourn_journey::value::Value;
+use sojourn_journey::customers::contact::unconfirmed::UNVERIFIED;
+use sojourn_journey::data::signal::Identifier;
+use sojourn_journey::data::value::Value;
 use sojourn_proto::v1;
 use std::collections::BTreeMap;
 

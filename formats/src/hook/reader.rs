@@ -2,8 +2,8 @@
 
 use super::definition::{Choice, REQUEST_NAMES};
 use super::evaluate::{scalar, sources};
-use sojourn_journey::expr::{Base, Batch, Exceeded, Expression, Miss};
-use sojourn_journey::value::Value;
+use sojourn_journey::data::value::Value;
+use sojourn_journey::language::expr::{Base, Batch, Exceeded, Expression, Miss};
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 

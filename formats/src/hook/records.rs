@@ -3,8 +3,8 @@
 use super::definition::{Choice, Entry, ITEM};
 use super::evaluate::signal_type;
 use super::reader::Reader;
-use sojourn_journey::expr::Expression;
-use sojourn_journey::signal::Identifier;
+use sojourn_journey::data::signal::Identifier;
+use sojourn_journey::language::expr::Expression;
 use sojourn_proto::v1;
 use std::fmt;
 

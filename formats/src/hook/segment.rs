@@ -7,10 +7,10 @@ use crate::{json, names};
 use serde::Deserialize;
 use serde_json::value::RawValue;
 use serde_json::{Map, Value};
-use sojourn_journey::contact::consent::{RESUBSCRIBED_AT, UNSUBSCRIBED};
+use sojourn_journey::customers::contact::consent::{RESUBSCRIBED_AT, UNSUBSCRIBED};
+use sojourn_journey::data::time::Time;
 use sojourn_journey::limits::{ATTRIBUTE_BYTES, ATTRIBUTES, SIGNAL_TYPE_BYTES};
 use sojourn_journey::linking::Settings;
-use sojourn_journey::time::Time;
 use sojourn_proto::v1;
 
 /// The maximum size of a batch.

@@ -3,9 +3,9 @@
 use super::definition::{Choice, Entry};
 use super::evaluate::{REQUEST_BUDGET, Scope, into_list, scalar};
 use super::read_time;
-use sojourn_journey::expr::Expression;
+use sojourn_journey::data::value::Value;
 use sojourn_journey::feature::Feature;
-use sojourn_journey::value::Value;
+use sojourn_journey::language::expr::Expression;
 
 /// How far a signed time may be from the server's clock unless the document says otherwise, in microseconds.
 const TOLERANCE: i64 = 300_000_000;
@@ -189,7 +189,7 @@ pub(super) fn parse(entry: &Entry<'_>) -> Result<Verify, String> {
         return Err(entry.error("`over` must include `time`, or anyone could replace the time"));
     }
     let tolerance = entry.optional("tolerance", |entry| {
-        let span = sojourn_journey::wait::exact(&entry.text()?);
+        let span = sojourn_journey::language::wait::exact(&entry.text()?);
         span.map(|span| span.0).map_err(|why| entry.error(&why))
     })?;
     if tolerance.is_some() && time.is_empty() {

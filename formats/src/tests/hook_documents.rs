@@ -4,8 +4,8 @@ use crate::hook::{Definition, Request, preview};
 use base64::Engine as _;
 use base64::prelude::{BASE64_STANDARD, BASE64_URL_SAFE_NO_PAD};
 use serde_json::{Value, json};
-use sojourn_journey::expr::Expression;
 use sojourn_journey::feature::Feature;
+use sojourn_journey::language::expr::Expression;
 
 /// Each event as `type identifiers data; notes`, or as `outcome: reason`.
 fn events(document: &str, body: &Value) -> Vec<String> {

@@ -4,7 +4,7 @@ use crate::hook::{Definition, EVENTS, Items, Request, Skip, Unreadable, preview}
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use serde_json::{Value, json};
-use sojourn_journey::expr::{Base, Batch, Expression};
+use sojourn_journey::language::expr::{Base, Batch, Expression};
 
 const ZOHO_CRM: &str = include_str!("../../presets/zoho_crm/hook.yaml");
 
@@ -133,7 +133,7 @@ fn only_the_newer_document_exceeding_a_limit_still_keeps_the_event_for_a_replay(
 #[test]
 fn an_index_changes_no_result_and_a_batch_has_one_budget() {
     let value = |json: Value| {
-        sojourn_journey::value::Value::from_json(json.to_string().as_bytes()).unwrap()
+        sojourn_journey::data::value::Value::from_json(json.to_string().as_bytes()).unwrap()
     };
     let rows = (0..40).map(|n| json!({ "id": n % 20, "n": n }));
     let rows = Vec::from_iter(rows.chain([json!({ "id": "3", "n": 40 })]));

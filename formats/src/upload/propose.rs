@@ -5,7 +5,7 @@ use crate::audience::snake_case;
 use crate::mapping::{DateOrder, Format};
 use crate::stages::between;
 use crate::values::{fold, squash};
-use sojourn_journey::signal::Identifier;
+use sojourn_journey::data::signal::Identifier;
 use sojourn_proto::v1::EventLogMapping;
 use std::collections::HashSet;
 

@@ -9,10 +9,10 @@ pub(crate) use filter::LastActive;
 pub use times::{ActiveTimes, Times};
 pub use watchers::{Summary, Watchers};
 
-use crate::customer::Customer;
+use crate::customers::customer::Customer;
+use crate::data::signal::Signal;
+use crate::data::time::{Span, Time};
 use crate::limits;
-use crate::signal::Signal;
-use crate::time::{Span, Time};
 use std::collections::BTreeMap;
 
 /// The maximum length of [`Activity::batches`]. Replicas must agree on this number, so it must not change.

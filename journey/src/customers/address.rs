@@ -3,13 +3,13 @@
 //! An address can arrive as an identifier or as an attribute. `customer.email`, `customer.phone` and linked names read the
 //! newest value by event time, whichever way it came.
 
-use crate::customer::Customer;
+use crate::customers::customer::Customer;
+use crate::data::placeholder::is_placeholder;
+use crate::data::signal::{Identifier, Signal};
+use crate::data::time::Time;
+use crate::data::value::Value;
 use crate::feature::Feature;
 use crate::linking::{Latest, Settings};
-use crate::placeholder::is_placeholder;
-use crate::signal::{Identifier, Signal};
-use crate::time::Time;
-use crate::value::Value;
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 

@@ -4,11 +4,11 @@ mod archive;
 
 pub use archive::{Archive, ArchivedRun};
 
-use crate::contact::{EMAIL, consent, unconfirmed};
-use crate::customer::Customer;
-use crate::reading::{self, shifted_instant};
-use crate::time::{Span, Time};
-use crate::value::Value;
+use crate::customers::contact::{EMAIL, consent, unconfirmed};
+use crate::customers::customer::Customer;
+use crate::data::reading::{self, shifted_instant};
+use crate::data::time::{Span, Time};
+use crate::data::value::Value;
 use jiff::civil::DateTime;
 use jiff::tz::{Offset, TimeZone};
 
@@ -22,7 +22,7 @@ pub const ENROLLED: &str = "audience.enrolled";
 pub const OPTED_OUT: &str = "email.opted_out";
 /// The stage that sends the email.
 pub const SENDING_STAGE: &str = "sent";
-pub use crate::reason::TOO_LATE;
+pub use crate::data::reason::TOO_LATE;
 /// Why a member is skipped by a broadcast that goes to each address once.
 pub const SHARED_ADDRESS: &str = "shares an address with another member";
 /// The reason for skipping a member whose address was not checked for duplicates, in a broadcast that goes to each address once.
@@ -125,7 +125,7 @@ impl Exclusion {
             Exclusion::NoAddress => "no email address",
             Exclusion::Unsubscribed => "unsubscribed",
             Exclusion::Unconfirmed => "sign-up not confirmed",
-            Exclusion::TimePassed => crate::reason::TIME_PASSED,
+            Exclusion::TimePassed => crate::data::reason::TIME_PASSED,
         }
     }
 }

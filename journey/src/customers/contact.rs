@@ -11,12 +11,12 @@ pub mod screen;
 pub mod topic;
 pub mod unconfirmed;
 
-use crate::customer::{Customer, CustomerChange};
+use crate::customers::customer::{Customer, CustomerChange};
+use crate::data::reading;
+use crate::data::signal::Signal;
+use crate::data::time::{Span, Time};
+use crate::language::wait;
 use crate::limits;
-use crate::reading;
-use crate::signal::Signal;
-use crate::time::{Span, Time};
-use crate::wait;
 use jiff::Timestamp;
 use jiff::civil;
 use jiff::tz::TimeZone;

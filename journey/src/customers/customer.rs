@@ -1,22 +1,22 @@
 //! The customer record: a customer's identity and their current and past runs of journeys. Recent signal IDs and the
 //! decision chain are kept by the engine.
 
-use crate::activity::Activity;
-use crate::adoption::Past;
-use crate::audience::Memberships;
-use crate::broadcast::{Archive, ArchivedRun};
-use crate::contact::consent;
-use crate::early::EarlyFact;
-use crate::event::{Event, EventKind};
-use crate::execution::Status;
-use crate::identifier::Origin;
+use crate::customers::activity::Activity;
+use crate::customers::adoption::Past;
+use crate::customers::audience::Memberships;
+use crate::customers::broadcast::{Archive, ArchivedRun};
+use crate::customers::contact::consent;
+use crate::customers::early::EarlyFact;
+use crate::customers::waiting::{EntryChange, Waiting};
+use crate::data::identifier::Origin;
+use crate::data::signal::{Identifier, Signal};
+use crate::data::time::Time;
+use crate::data::value::Value;
+use crate::executions::event::{Event, EventKind};
+use crate::executions::execution::Status;
+use crate::executions::split::Assignments;
 use crate::limits;
 use crate::linking::{Conflict, Latest, Links};
-use crate::signal::{Identifier, Signal};
-use crate::split::Assignments;
-use crate::time::Time;
-use crate::value::Value;
-use crate::waiting::{EntryChange, Waiting};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -239,7 +239,7 @@ impl Customer {
             entries.apply(self);
         }
         if let Some(now) = change.rewind_to {
-            crate::rewind::customer(self, now);
+            crate::executions::rewind::customer(self, now);
         }
     }
 
@@ -318,7 +318,7 @@ impl Customer {
     /// same on every replica. Broadcasts never displace other runs: their ended runs go first, and their active ones do not
     /// count.
     pub(crate) fn forget_beyond(&mut self) {
-        let is_broadcast = |r: &Run| crate::broadcast::of_journey(&r.journey).is_some();
+        let is_broadcast = |r: &Run| crate::customers::broadcast::of_journey(&r.journey).is_some();
         let counts = |r: &&Run| !(r.is_active() && is_broadcast(r));
         while self.runs.iter().filter(counts).count() > limits::RUNS {
             let Some((first, _)) = self

@@ -2,16 +2,16 @@
 //!
 //! The arithmetic is on calendar days, and only the result is placed in a time zone.
 
-use crate::audience::SOURCE;
-use crate::customer::Customer;
-use crate::expr::{Base, Expression, Miss, Scope};
-use crate::identifier::hash_of;
+use crate::customers::audience::SOURCE;
+use crate::customers::customer::Customer;
+use crate::data::identifier::hash_of;
+use crate::data::reading::{self, DATE_FORMS, StoredDate};
+use crate::data::signal::Signal;
+use crate::data::time::{Span, Time};
+use crate::data::value::Value;
+use crate::executions::reminder::Zone;
+use crate::language::expr::{Base, Expression, Miss, Scope};
 use crate::problem::short;
-use crate::reading::{self, DATE_FORMS, StoredDate};
-use crate::reminder::Zone;
-use crate::signal::Signal;
-use crate::time::{Span, Time};
-use crate::value::Value;
 use jiff::civil::{self, Date};
 use jiff::tz::TimeZone;
 use std::collections::BTreeMap;

@@ -1,13 +1,13 @@
 //! Facts that arrive before an execution starts. They are kept in the customer record, so that a journey with
 //! `lookback` can use recent ones at entry.
 
-use crate::compiled::{Compiled, FactPath};
-use crate::customer::{Customer, Run};
+use crate::customers::customer::{Customer, Run};
+use crate::customers::plan::{Catalog, Instance, instance_of};
+use crate::data::signal::Signal;
+use crate::data::time::{Span, Time};
+use crate::data::value::Value;
+use crate::language::compiled::{Compiled, FactPath};
 use crate::limits;
-use crate::plan::{Catalog, Instance, instance_of};
-use crate::signal::Signal;
-use crate::time::{Span, Time};
-use crate::value::Value;
 
 /// A fact that may count for an execution that has not begun yet.
 #[derive(Clone, Debug, PartialEq)]

@@ -1,9 +1,9 @@
 //! Predicts the effect of importing one customer, by planning the signal that the import would send.
 
-use crate::customer::Customer;
-use crate::plan::{Catalog, plan};
-use crate::signal::{Identifier, Signal};
-use crate::time::Time;
+use crate::customers::customer::Customer;
+use crate::customers::plan::{Catalog, plan};
+use crate::data::signal::{Identifier, Signal};
+use crate::data::time::Time;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 

@@ -1,8 +1,8 @@
 //! Helpers for the signals that Sojourn itself generates: *notices*, which report that a customer joined or left an audience, and
 //! the signals of date entry rules.
 
-use crate::audience::notice_of;
-use crate::compiled::{Compiled, Trigger};
+use crate::customers::audience::notice_of;
+use crate::language::compiled::{Compiled, Trigger};
 use std::collections::BTreeSet;
 
 /// Whether this is the type of a notice, a date signal or an import. Applications cannot use these types, and paths do not contain them.

@@ -1,17 +1,17 @@
 //! Determines which of a customer's executions a signal concerns and which journeys it enters. It considers only
 //! journeys whose entry rules use the signal's type, and those in which the customer has a run.
 
-use crate::activity::Occurrences;
-use crate::compiled::{Compiled, CompiledEntry, EntryCap, Reentry};
-use crate::contact::unconfirmed;
-use crate::customer::{Customer, CustomerChange, Run};
-use crate::decide::Moment;
-use crate::execution::Status;
+use crate::customers::activity::Occurrences;
+use crate::customers::contact::unconfirmed;
+use crate::customers::customer::{Customer, CustomerChange, Run};
+use crate::customers::notice;
+use crate::data::signal::{IMPORTED, Identifier, Signal};
+use crate::data::time::Time;
+use crate::executions::decide::Moment;
+use crate::executions::execution::Status;
 use crate::feature::Feature;
+use crate::language::compiled::{Compiled, CompiledEntry, EntryCap, Reentry};
 use crate::limits;
-use crate::notice;
-use crate::signal::{IMPORTED, Identifier, Signal};
-use crate::time::Time;
 use std::sync::Arc;
 
 mod catalog;
@@ -45,7 +45,7 @@ pub struct Plan {
     /// One part for each execution that the signal reaches, starts or is refused by. Empty means `no_match`.
     pub parts: Vec<PlanPart>,
     /// Executions that do not receive the signal, but may read the customer values that it changes. Each gets
-    /// [`crate::decide::Input::Customer`], and is included in the result only if that produces events.
+    /// [`crate::executions::decide::Input::Customer`], and is included in the result only if that produces events.
     pub touched: Vec<Touched>,
     /// Whether a journey that the signal may reach or enter is held or paused, or has its timers held.
     pub meets_hold: bool,
@@ -55,7 +55,7 @@ pub struct Plan {
 }
 
 /// An execution that a signal concerns only through its changes to the customer record.
-pub type Touched = crate::turn::ExecutionKey;
+pub type Touched = crate::customers::turn::ExecutionKey;
 
 /// One execution that a signal concerns.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -141,7 +141,7 @@ pub fn plan_capped(
     if !change.is_empty() {
         Arc::make_mut(&mut customer).apply(&change);
     }
-    if let Some(early) = crate::early::keep(catalog, &customer, signal, at) {
+    if let Some(early) = crate::customers::early::keep(catalog, &customer, signal, at) {
         Arc::make_mut(&mut customer).early.clone_from(&early);
         change.early = Some(early);
     }

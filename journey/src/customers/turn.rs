@@ -21,16 +21,16 @@ pub use execution::{Decided, MigrationTarget, Question, decide};
 pub use input::{Delivery, ExecutionKey, Input};
 pub use replay::{Overdue, Replay};
 
-use crate::audience::Audiences;
-use crate::customer::Customer;
-use crate::decide::Moment;
-use crate::event::EventKind;
-use crate::execution::Execution;
+use crate::customers::audience::Audiences;
+use crate::customers::customer::Customer;
+use crate::customers::plan::{Catalog, Enrolment, Obstacle, PlanPart, late, plan_capped};
+use crate::customers::waiting::EntryChange;
+use crate::data::signal::{AWAITS_WAKE, FEEDBACK, IMPORTED, Signal};
+use crate::executions::decide::Moment;
+use crate::executions::event::EventKind;
+use crate::executions::execution::Execution;
 use crate::feature::Feature;
-use crate::plan::{Catalog, Enrolment, Obstacle, PlanPart, late, plan_capped};
-use crate::signal::{AWAITS_WAKE, FEEDBACK, IMPORTED, Signal};
-use crate::tally::Engagement;
-use crate::waiting::EntryChange;
+use crate::reports::tally::Engagement;
 use std::sync::Arc;
 use std::vec::IntoIter;
 
@@ -158,7 +158,7 @@ fn signal(
     let left_out = changes.change.left_out.iter();
     changes.notes = left_out
         .map(|name| format!("`{name}` was left out: the customer record has no room for it"))
-        .chain(crate::contact::remarks(record.as_deref(), signal, moment.occurred))
+        .chain(crate::customers::contact::remarks(record.as_deref(), signal, moment.occurred))
         .chain(linking_notes)
         .collect();
     let mut turn = Turn::new(Purpose::Signal, changes, plan.parts);

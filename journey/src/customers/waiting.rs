@@ -1,7 +1,7 @@
 //! Entry signals that are queued in a customer's record while their journey is paused.
 //!
 //! The customer's later signals are queued behind the entry, because one of them, such as a purchase, may end the run that it
-//! starts. Once the journey is active again, a [turn](crate::turn) delivers them to each run in order, using the version and caps
+//! starts. Once the journey is active again, a [turn](crate::customers::turn) delivers them to each run in order, using the version and caps
 //! in force at that time.
 
 mod queue;
@@ -9,11 +9,11 @@ mod queue;
 pub(crate) use queue::{Queue, is_answered, is_early, unpaused_due};
 pub use queue::{can_release, is_catching_up};
 
-use crate::customer::Customer;
-use crate::execution::Execution;
-use crate::identifier::{Origin, hash_of};
-use crate::signal::{Identifier, Signal};
-use crate::time::Time;
+use crate::customers::customer::Customer;
+use crate::data::identifier::{Origin, hash_of};
+use crate::data::signal::{Identifier, Signal};
+use crate::data::time::Time;
+use crate::executions::execution::Execution;
 use std::collections::BTreeSet;
 
 /// The signal type of the marker left when a full queue drops a signal. Senders cannot use its prefix, and no run receives it.
@@ -110,8 +110,8 @@ pub struct EntryChange {
     pub taken: Option<Taken>,
     /// The held journeys that refused an entry, each with its [`Pause::position`].
     pub refused: Vec<(String, u64)>,
-    /// The runs that a signal ended, each with its new [`Past::ended_by`](crate::adoption::Past::ended_by).
-    pub endings: Vec<(crate::turn::ExecutionKey, Time)>,
+    /// The runs that a signal ended, each with its new [`Past::ended_by`](crate::customers::adoption::Past::ended_by).
+    pub endings: Vec<(crate::customers::turn::ExecutionKey, Time)>,
 }
 
 impl EntryChange {

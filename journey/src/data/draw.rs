@@ -1,7 +1,7 @@
 //! Deterministic bucketing of customers, for split groups and gradual rollouts.
 
-use crate::identifier::hash_of;
-use crate::signal::Identifier;
+use crate::data::identifier::hash_of;
+use crate::data::signal::Identifier;
 
 /// The number of buckets. One percent is 100 of them.
 pub const DRAWS: u32 = 10_000;
@@ -9,8 +9,8 @@ pub const DRAWS: u32 = 10_000;
 /// A customer's bucket, below [`DRAWS`]. It depends only on the arguments, and is independent for each `name`.
 ///
 /// ```
-/// use sojourn_journey::draw::draw;
-/// use sojourn_journey::signal::Identifier;
+/// use sojourn_journey::data::draw::draw;
+/// use sojourn_journey::data::signal::Identifier;
 ///
 /// let customer = Identifier::new("crm_id", "4711").unwrap();
 /// assert_eq!(draw("default", "trial", "offer", &customer), 4808);

@@ -1,9 +1,9 @@
 //! Normalised identifiers, the customer hash from which a shard is chosen, and execution IDs.
 
-use crate::id_text::IdText;
+use crate::data::id_text::IdText;
+use crate::data::signal::{FEEDBACK, FEEDBACK_SOURCE, IMPORT_SOURCE, IMPORTED, Identifier, Signal};
 use crate::limits;
 use crate::problem::short;
-use crate::signal::{FEEDBACK, FEEDBACK_SOURCE, IMPORT_SOURCE, IMPORTED, Identifier, Signal};
 use std::fmt;
 use std::str::FromStr;
 use unicode_normalization::UnicodeNormalization;
@@ -263,7 +263,7 @@ impl Signal {
             ));
         }
         #[cfg(feature = "rules")]
-        if let Err(why) = crate::contact::consent::validate(self) {
+        if let Err(why) = crate::customers::contact::consent::validate(self) {
             wrong.push(("attributes", why));
         }
         if wrong.is_empty() { Ok(()) } else { Err(wrong) }

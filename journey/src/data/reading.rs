@@ -7,8 +7,8 @@ mod spelled;
 mod tests;
 mod zone;
 
-use crate::time::Time;
-use crate::value::Value;
+use crate::data::time::Time;
+use crate::data::value::Value;
 use jiff::tz::TimeZone;
 
 pub use date::{DATE_FORMS, StoredDate, Unreadable, date, iso_time};

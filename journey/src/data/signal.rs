@@ -1,8 +1,8 @@
 //! A signal as the rules see it, independent of protobuf and workspaces.
 
-use crate::time::Time;
-use crate::trace_parent::TraceParent;
-use crate::value::Value;
+use crate::data::time::Time;
+use crate::data::trace_parent::TraceParent;
+use crate::data::value::Value;
 use std::collections::BTreeMap;
 
 /// One of the names under which a customer is known. Normalised (see [`Identifier::new`]).
@@ -39,7 +39,7 @@ pub struct Signal {
     pub address_time: Option<Time>,
 }
 
-pub use crate::reason::AWAITS_WAKE;
+pub use crate::data::reason::AWAITS_WAKE;
 
 /// The signal type with which a customer import sets attributes. Journeys cannot name it, and are not notified of the
 /// audience changes that it causes.

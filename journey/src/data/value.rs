@@ -1,7 +1,7 @@
 //! The values of facts, variables and data: JSON's types plus times, durations and bytes. NaN and infinity are not
 //! allowed.
 
-use crate::time::{Span, Time};
+use crate::data::time::{Span, Time};
 use std::collections::BTreeMap;
 
 mod json;

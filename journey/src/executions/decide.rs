@@ -29,18 +29,18 @@ mod unrendered;
 mod upgraded;
 mod zone;
 
-use crate::compiled::{Compiled, Stage};
-use crate::customer::Customer;
-use crate::event::{Event, EventKind};
-use crate::execution::{Execution, Status};
-use crate::expr::{Expression, Miss, Scope};
+use crate::customers::customer::Customer;
+use crate::data::reason::uncomputable;
+use crate::data::signal::Signal;
+use crate::data::time::Time;
+use crate::data::trace_parent::TraceParent;
+use crate::data::value::Value;
+use crate::executions::event::{Event, EventKind};
+use crate::executions::execution::{Execution, Status};
+use crate::executions::migration::Migration;
 use crate::feature::{Feature, NEWEST_LEVEL};
-use crate::migration::Migration;
-use crate::reason::uncomputable;
-use crate::signal::Signal;
-use crate::time::Time;
-use crate::trace_parent::TraceParent;
-use crate::value::Value;
+use crate::language::compiled::{Compiled, Stage};
+use crate::language::expr::{Expression, Miss, Scope};
 pub use command::check_outcome;
 use history::Replay;
 pub use migrate::migrate;
@@ -239,7 +239,7 @@ pub struct Moment {
     pub level: u32,
     /// Whether the input is imported history, which is decided as of `occurred` and causes no actions.
     pub history: bool,
-    /// Whether the input is a signal that was [queued](crate::waiting) while its journey was paused.
+    /// Whether the input is a signal that was [queued](crate::customers::waiting) while its journey was paused.
     pub waited: bool,
     /// The trace context of the signal that is being decided.
     pub trace: Option<TraceParent>,
@@ -270,7 +270,7 @@ impl Moment {
         }
     }
 
-    /// The moment for firing a timer that [`crate::owed::next_replay`] found due by `until`.
+    /// The moment for firing a timer that [`crate::executions::owed::next_replay`] found due by `until`.
     pub fn replay(until: Time, at: Time) -> Moment {
         Moment { occurred: until.min(at), history: true, ..Moment::now(at) }
     }
@@ -462,7 +462,7 @@ impl<'a> DecisionBuilder<'a> {
     pub(crate) fn emit(&mut self, what: EventKind) {
         self.check_departures(&what);
         let event = Event { number: self.state.next, at: self.at, occurred: self.occurred, what };
-        crate::evolve::evolve(&mut self.state, &event);
+        crate::executions::evolve::evolve(&mut self.state, &event);
         self.events.push(event);
     }
 

@@ -1,11 +1,11 @@
 //! Produces the first events of an execution. `plan` decides whether it may start.
 
-use crate::compiled::Compiled;
-use crate::customer::Customer;
-use crate::decide::{DecisionBuilder, Moment};
-use crate::event::{Event, EventKind};
-use crate::execution::Execution;
-use crate::signal::Signal;
+use crate::customers::customer::Customer;
+use crate::data::signal::Signal;
+use crate::executions::decide::{DecisionBuilder, Moment};
+use crate::executions::event::{Event, EventKind};
+use crate::executions::execution::Execution;
+use crate::language::compiled::Compiled;
 
 /// The execution that an entry starts.
 #[derive(Clone, Debug)]

@@ -1,15 +1,15 @@
 //! The closed set of events that can occur in an execution. Events record the past and are never rejected. Stored
 //! events must stay readable, so add variants but never edit them.
 
-use crate::action_kind::ActionKind;
-use crate::execution::{RecentSignal, Status, Timer, Unrendered};
-use crate::identifier::Origin;
-use crate::migration::Migrated;
-use crate::signal::{Identifier, Signal};
-use crate::split::Assigned;
-use crate::time::Time;
-use crate::trace_parent::TraceParent;
-use crate::value::Value;
+use crate::data::identifier::Origin;
+use crate::data::signal::{Identifier, Signal};
+use crate::data::time::Time;
+use crate::data::trace_parent::TraceParent;
+use crate::data::value::Value;
+use crate::executions::execution::{RecentSignal, Status, Timer, Unrendered};
+use crate::executions::migration::Migrated;
+use crate::executions::split::Assigned;
+use crate::language::action_kind::ActionKind;
 use std::collections::BTreeMap;
 
 /// One event of one execution. All events of a decision have the same two timestamps.
@@ -39,7 +39,7 @@ pub enum EventKind {
     },
     /// A fact was set.
     Fact {
-        /// The fact's dotted path, such as `Books.Invoice.Status`; see [`crate::compiled::FactPath`].
+        /// The fact's dotted path, such as `Books.Invoice.Status`; see [`crate::language::compiled::FactPath`].
         path: String,
         value: Value,
         /// Whether the value differs from the one before.
@@ -153,7 +153,7 @@ pub enum EventKind {
     Inherited(Box<Inherited>),
     /// Timestamps that a wrong clock left in the future were moved back to this event's time. Corrected timers follow.
     TimeRepaired {
-        /// Replaces [`crate::execution::Execution::patterns`].
+        /// Replaces [`crate::executions::execution::Execution::patterns`].
         patterns: BTreeMap<String, Vec<RecentSignal>>,
     },
     /// An action could not be rendered. It is kept as a failed action, whose number is this event's.
@@ -254,9 +254,9 @@ pub enum EventKind {
 pub struct Inherited {
     /// The customer key and run under which the other execution began.
     pub from: Origin,
-    /// The other execution's assignments, which are added to [`crate::execution::Execution::experiments`].
+    /// The other execution's assignments, which are added to [`crate::executions::execution::Execution::experiments`].
     pub experiments: Vec<Assigned>,
-    /// Trigger progress that replaces entries of [`crate::execution::Execution::patterns`]. Those triggers' timers are
+    /// Trigger progress that replaces entries of [`crate::executions::execution::Execution::patterns`]. Those triggers' timers are
     /// cancelled.
     pub patterns: BTreeMap<String, Vec<RecentSignal>>,
     /// The true event times of the inherited queued signals. Set only if an imported row causes the merge and predates

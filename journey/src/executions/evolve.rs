@@ -1,14 +1,14 @@
 //! Applies an event to a state. The function is total and reads no definition, clock or expression, so every replica
 //! derives the same state from the same events, whatever its version.
 
-use crate::event::{Action, ActionOutcome, Cause, Event, EventKind};
-use crate::execution::{
+use crate::data::time::Time;
+use crate::executions::event::{Action, ActionOutcome, Cause, Event, EventKind};
+use crate::executions::execution::{
     Execution, Fact, Failed, Incident, Owed, RecentSignal, Stamp, Status, Timer, Visit,
 };
-use crate::migration::{self, pins};
-use crate::place::{Item, Place, acted_key};
-use crate::split::Assigned;
-use crate::time::Time;
+use crate::executions::migration::{self, pins};
+use crate::executions::split::Assigned;
+use crate::language::place::{Item, Place, acted_key};
 use std::collections::BTreeMap;
 
 impl Execution {
@@ -197,7 +197,7 @@ pub fn evolve(state: &mut Execution, event: &Event) {
         }
         EventKind::TimeRepaired { patterns } => {
             state.patterns.clone_from(patterns);
-            crate::rewind::execution(state, event.at);
+            crate::executions::rewind::execution(state, event.at);
         }
         EventKind::Unrendered { action, error, context } => state.failed.push(Failed {
             number: event.number,
@@ -236,7 +236,8 @@ pub fn evolve(state: &mut Execution, event: &Event) {
         }
         EventKind::Held { actor, reason } => {
             state.status = Status::Held;
-            state.hold = Some(crate::event::By { actor: actor.clone(), reason: reason.clone() });
+            state.hold =
+                Some(crate::executions::event::By { actor: actor.clone(), reason: reason.clone() });
         }
         EventKind::Resumed { .. } => {
             state.status = Status::Active;

@@ -1,16 +1,16 @@
 //! The state of one execution, which `evolve` derives from its events.
 
-use crate::event::{Action, By};
-use crate::identifier::Origin;
-use crate::migration::Carried;
-use crate::place::acted_key;
-use crate::signal::{Identifier, Signal};
-use crate::split::Assigned;
-use crate::time::Time;
-use crate::value::Value;
+use crate::data::identifier::Origin;
+use crate::data::signal::{Identifier, Signal};
+use crate::data::time::Time;
+use crate::data::value::Value;
+use crate::executions::event::{Action, By};
+use crate::executions::migration::Carried;
+use crate::executions::split::Assigned;
+use crate::language::place::acted_key;
 use std::collections::BTreeMap;
 
-pub use crate::notes::VARIABLE_SINCE;
+pub use crate::executions::notes::VARIABLE_SINCE;
 
 #[derive(
     Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, strum::IntoStaticStr,
@@ -60,7 +60,7 @@ pub struct Execution {
     pub ended: Option<Stamp>,
     /// The current (or last) visit.
     pub visit: Visit,
-    /// The facts that the journey mentions, by path, and the internal [notes](crate::notes).
+    /// The facts that the journey mentions, by path, and the internal [notes](crate::executions::notes).
     pub facts: BTreeMap<String, Fact>,
     pub vars: BTreeMap<String, Value>,
     /// The values stored by transitions' `keep`, by name.
@@ -213,7 +213,7 @@ pub struct Timer {
     /// The number of queued signals that must be released before this timer; 0 unless `waits`.
     pub behind: u32,
     /// Set if imported history armed the timer and it was already overdue: the past time at which it fires, without actions. The
-    /// scheduler never fires such a timer; see [`crate::owed::next_replay`].
+    /// scheduler never fires such a timer; see [`crate::executions::owed::next_replay`].
     pub replay_at: Option<Time>,
 }
 

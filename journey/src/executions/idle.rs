@@ -1,10 +1,10 @@
-//! The state of `idle` triggers. Each has one timer, and a [note](crate::notes) of the last activity, from which that
+//! The state of `idle` triggers. Each has one timer, and a [note](crate::executions::notes) of the last activity, from which that
 //! timer counts.
 
-use crate::compiled::{Compiled, Transition, Trigger};
-use crate::execution::Execution;
-use crate::time::Time;
-use crate::wait::Wait;
+use crate::data::time::Time;
+use crate::executions::execution::Execution;
+use crate::language::compiled::{Compiled, Transition, Trigger};
+use crate::language::wait::Wait;
 
 impl Transition {
     /// The signal types and period of the transition's `idle` trigger, if it has one.

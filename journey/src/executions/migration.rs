@@ -1,4 +1,4 @@
-//! Moves a running execution to another version of its journey. [`crate::decide::migrate`] makes the decision, and
+//! Moves a running execution to another version of its journey. [`crate::executions::decide::migrate`] makes the decision, and
 //! docs/journeys/versions.md describes the rules.
 
 pub(crate) mod backfill;
@@ -14,14 +14,14 @@ pub(crate) use carried::apply;
 pub use losses::losses;
 pub use preview::{Preview, TimerChange, TimerFate, describe_timer, preview};
 
-use crate::compiled::{Compiled, Stage};
-use crate::decide::Refusal;
-use crate::draw::is_in_share;
-use crate::event::{Action, By};
-use crate::execution::{Execution, RecentSignal, Timer};
-use crate::identifier::Origin;
+use crate::data::draw::is_in_share;
+use crate::data::identifier::Origin;
+use crate::data::value::Value;
+use crate::executions::decide::Refusal;
+use crate::executions::event::{Action, By};
+use crate::executions::execution::{Execution, RecentSignal, Timer};
+use crate::language::compiled::{Compiled, Stage};
 use crate::problem::{nearest, short};
-use crate::value::Value;
 use std::collections::BTreeMap;
 
 /// A request to move executions from one version to another.
@@ -91,7 +91,7 @@ impl Migrated {
     }
 }
 
-/// The [progress](crate::notes::Progress) of a reminder or trigger, carried over to its place in the new version.
+/// The [progress](crate::executions::notes::Progress) of a reminder or trigger, carried over to its place in the new version.
 #[derive(Clone, Debug, PartialEq)]
 pub struct MovedNote {
     /// The place in the previous version.

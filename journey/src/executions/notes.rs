@@ -3,13 +3,13 @@
 //! They are stored as facts, because replicas of every release apply facts in the same way. Only this module knows their
 //! paths and values, which must never change.
 
-use crate::event::EventKind;
-use crate::execution::{Execution, Fact};
-use crate::migration::MovedNote;
-use crate::place::Place;
-use crate::signal::Signal;
-use crate::time::Time;
-use crate::value::Value;
+use crate::data::signal::Signal;
+use crate::data::time::Time;
+use crate::data::value::Value;
+use crate::executions::event::EventKind;
+use crate::executions::execution::{Execution, Fact};
+use crate::executions::migration::MovedNote;
+use crate::language::place::Place;
 
 /// The prefix of every note's path. Use [`NoteKey::of`] to recognise a note.
 pub const VARIABLE_SINCE: &str = "vars.";

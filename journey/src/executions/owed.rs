@@ -1,9 +1,9 @@
 //! Derives an execution's pending timers and actions from its state alone, without a definition or clock.
 
-use crate::action_kind::Destination;
-use crate::execution::{Execution, Owed, Status, Timer};
-use crate::place::Place;
-use crate::time::Time;
+use crate::data::time::Time;
+use crate::executions::execution::{Execution, Owed, Status, Timer};
+use crate::language::action_kind::Destination;
+use crate::language::place::Place;
 use std::cell::LazyCell;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -13,7 +13,7 @@ pub enum Effect<'a> {
     /// A pending action. [`ready`] lists those that can run now.
     Action(&'a Owed),
     /// Inputs are queued from a hold that has ended. Unless the journey itself is held, pass
-    /// [`crate::decide::Input::Release`] until this effect disappears.
+    /// [`crate::executions::decide::Input::Release`] until this effect disappears.
     Release,
 }
 
@@ -51,7 +51,7 @@ pub(crate) fn first_overdue(state: &Execution) -> Option<&Timer> {
 }
 
 /// The first `wanted` timer that imported history left overdue and that was due by `until`. Fire it with
-/// [`crate::decide::Moment::replay`].
+/// [`crate::executions::decide::Moment::replay`].
 pub fn next_replay(
     state: &Execution,
     until: Time,

@@ -1,8 +1,8 @@
 //! Derives what a signal's receipt says about one execution from the events that it caused. The engine adds the log
 //! position.
 
-use crate::event::{Event, EventKind};
-use crate::execution::Status;
+use crate::executions::event::{Event, EventKind};
+use crate::executions::execution::Status;
 use std::fmt;
 
 /// A signal's effect on one execution. The caller reports the results that apply to the whole signal, `duplicate` and

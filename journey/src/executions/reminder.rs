@@ -3,14 +3,14 @@
 //! A reminder has one timer, for its next round. Only a round that is still ahead is ever armed, and the execution notes
 //! which rounds it has sent for the current date.
 
-use crate::compiled::{Action, Compiled};
-use crate::customer::Customer;
-use crate::execution::{Execution, Owed};
-use crate::expr::{Base, Expression, Miss, Scope};
-use crate::notes::Progress;
-use crate::reading;
-use crate::time::{Span, Time};
-use crate::wait;
+use crate::customers::customer::Customer;
+use crate::data::reading;
+use crate::data::time::{Span, Time};
+use crate::executions::execution::{Execution, Owed};
+use crate::executions::notes::Progress;
+use crate::language::compiled::{Action, Compiled};
+use crate::language::expr::{Base, Expression, Miss, Scope};
+use crate::language::wait;
 use jiff::civil;
 use jiff::tz::TimeZone;
 

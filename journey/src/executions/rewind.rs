@@ -3,11 +3,11 @@
 //! The true times are unknown, but cannot be later than now. A wait that is recomputed from them may therefore end
 //! late, but never early. Replicas apply these functions, so their effect must never change.
 
-use crate::contact::consent::RESUBSCRIBED_AT;
-use crate::customer::Customer;
-use crate::execution::Execution;
-use crate::time::{Span, Time};
-use crate::value::Value;
+use crate::customers::contact::consent::RESUBSCRIBED_AT;
+use crate::customers::customer::Customer;
+use crate::data::time::{Span, Time};
+use crate::data::value::Value;
+use crate::executions::execution::Execution;
 
 /// Rewinds everything but timers and patterns, which depend on the journey's definition.
 pub(crate) fn execution(state: &mut Execution, now: Time) {

@@ -1,12 +1,12 @@
 //! Determines whether a transition is waiting only for its condition, because it has no trigger or its trigger has
 //! fired during this visit. A trigger stays satisfied even if the condition was false when it fired.
 
-use crate::compiled::{Stage, Transition, Trigger};
-use crate::execution::Execution;
-use crate::expr::{Base, Miss, Scope};
-use crate::migration::pins;
-use crate::time::Time;
-use crate::wait::Wait;
+use crate::data::time::Time;
+use crate::executions::execution::Execution;
+use crate::executions::migration::pins;
+use crate::language::compiled::{Stage, Transition, Trigger};
+use crate::language::expr::{Base, Miss, Scope};
+use crate::language::wait::Wait;
 
 /// The step recorded when an `absent` trigger whose `within` is computed from data times out. Step 0 means that the
 /// signal arrived.
@@ -65,7 +65,9 @@ pub(crate) fn satisfied(
             Some(_) => seen.iter().any(|s| s.step == STAYED_AWAY),
             None => seen.is_empty() && is_over(wait, visit.began.at),
         },
-        Trigger::Idle { period, .. } => is_over(period, crate::idle::since(state, place)),
+        Trigger::Idle { period, .. } => {
+            is_over(period, crate::executions::idle::since(state, place))
+        }
         // A wait that is computed from data must have fired, and its date must not have moved into the future since.
         Trigger::After(wait) => {
             let due = wait.due(visit.began.at, base, scope);

@@ -1,11 +1,11 @@
 //! Split stages, and the record of which group each customer belongs to.
 
-use crate::compiled::Compiled;
-use crate::customer::Customer;
-use crate::draw::DRAWS;
-use crate::event::{Event, EventKind};
+use crate::customers::customer::Customer;
+use crate::data::draw::DRAWS;
+use crate::data::time::{Span, Time};
+use crate::executions::event::{Event, EventKind};
+use crate::language::compiled::Compiled;
 use crate::limits;
-use crate::time::{Span, Time};
 use std::collections::BTreeMap;
 
 /// Divides customers between groups. A customer leaves a split stage in the decision that enters it.

@@ -1,18 +1,18 @@
 //! Tasks for people: their outcomes, whether they are still relevant, and where completing one leads.
 
-use crate::action_kind::Destination;
-use crate::compile::MAX_LISTED;
-use crate::compiled::Compiled;
-use crate::customer::Customer;
-use crate::decide::{Command, CommandKind, Input, Moment, Refusal, decide};
-use crate::event::{Action, ActionOutcome, EventKind};
-use crate::evolve::evolve;
-use crate::execution::{Execution, Owed, Status};
-use crate::place::{Part, Place};
+use crate::customers::customer::Customer;
+use crate::data::reason::{CANCELLED, Reason};
+use crate::data::time::Time;
+use crate::data::value::Value;
+use crate::executions::decide::{Command, CommandKind, Input, Moment, Refusal, decide};
+use crate::executions::event::{Action, ActionOutcome, EventKind};
+use crate::executions::evolve::evolve;
+use crate::executions::execution::{Execution, Owed, Status};
+use crate::language::action_kind::Destination;
+use crate::language::compile::MAX_LISTED;
+use crate::language::compiled::Compiled;
+use crate::language::place::{Part, Place};
 use crate::problem::short;
-use crate::reason::{CANCELLED, Reason};
-use crate::time::Time;
-use crate::value::Value;
 use std::collections::BTreeMap;
 
 /// The key that lists a task's outcomes.

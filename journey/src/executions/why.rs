@@ -1,18 +1,18 @@
 //! Explains what each of an execution's transitions is waiting for, which conditions are true and which values are
 //! missing. It evaluates the same conditions as `decide`, without changing anything.
 
-use crate::compiled::{Compiled, Stage, Transition, Trigger};
-use crate::customer::Customer;
-use crate::early::facts_of;
-use crate::event::By;
-use crate::execution::{Execution, Failed, Incident, Status, Timer, TimerKind};
-use crate::expr::{ConditionPart, Expression, Holds, Scope};
-use crate::migration::pins;
-use crate::plan::{Instance, instance_of};
-use crate::satisfied::satisfied;
-use crate::signal::Signal;
-use crate::time::Time;
-use crate::wait::Wait;
+use crate::customers::customer::Customer;
+use crate::customers::early::facts_of;
+use crate::customers::plan::{Instance, instance_of};
+use crate::data::signal::Signal;
+use crate::data::time::Time;
+use crate::executions::event::By;
+use crate::executions::execution::{Execution, Failed, Incident, Status, Timer, TimerKind};
+use crate::executions::migration::pins;
+use crate::executions::satisfied::satisfied;
+use crate::language::compiled::{Compiled, Stage, Transition, Trigger};
+use crate::language::expr::{ConditionPart, Expression, Holds, Scope};
+use crate::language::wait::Wait;
 use std::collections::BTreeMap;
 use std::fmt::Write;
 use words::{sentence, words};
@@ -253,7 +253,7 @@ impl Asking<'_> {
         way
     }
 
-    fn exit(&self, exit: &crate::compiled::Exit) -> Way {
+    fn exit(&self, exit: &crate::language::compiled::Exit) -> Way {
         let where_ = exit.where_.as_ref().map(|w| w.source.clone());
         let mut waits_for: Vec<Waiting> = exit
             .on

@@ -1,8 +1,8 @@
 //! Describes the differences between two definitions of a journey. It compares the compiled forms, so it ignores
 //! comments and key order.
 
-use crate::compiled::{Compiled, Stage};
-use crate::plan::DateCounters;
+use crate::customers::plan::DateCounters;
+use crate::language::compiled::{Compiled, Stage};
 
 mod parts;
 
@@ -129,7 +129,7 @@ pub fn ways(old: &Compiled, new: &Compiled) -> BTreeMap<String, String> {
 }
 
 /// Serialises a list of actions so that a migration can find its counterpart.
-pub(crate) fn actions_text(actions: &[crate::compiled::Action]) -> String {
+pub(crate) fn actions_text(actions: &[crate::language::compiled::Action]) -> String {
     actions.iter().map(parts::content).collect()
 }
 

@@ -19,17 +19,17 @@ mod texts;
 mod topic;
 mod wait;
 
-use crate::action_kind::ActionKind;
-use crate::compiled::{Compiled, Facts};
-use crate::definition::{self, Location, Problems, Read};
-use crate::document;
-use crate::expr::allowance;
 use crate::feature::Feature;
-use crate::lint;
-use crate::outline::Outline;
-use crate::place::Part;
+use crate::language::action_kind::ActionKind;
+use crate::language::compiled::{Compiled, Facts};
+use crate::language::definition::{self, Location, Problems, Read};
+use crate::language::document;
+use crate::language::expr::allowance;
+use crate::language::lint;
+use crate::language::outline::Outline;
+use crate::language::place::Part;
+use crate::language::template::Syntax;
 use crate::problem::{Code, Problem, Severity};
-use crate::template::Syntax;
 use jiff::tz::TimeZone;
 use std::collections::{BTreeMap, BTreeSet};
 use texts::Texts;
@@ -54,7 +54,7 @@ pub struct Known {
     /// The names of the endpoints; `None` if the check is offline.
     pub endpoints: Option<BTreeSet<String>>,
     /// The definitions of the endpoints that have one.
-    pub definitions: BTreeMap<String, std::sync::Arc<crate::endpoint::Definition>>,
+    pub definitions: BTreeMap<String, std::sync::Arc<crate::language::endpoint::Definition>>,
     /// Whether this node has no email relay.
     pub without_relay: bool,
     /// The server sends email, but has no URL for unsubscribe links.
@@ -66,13 +66,13 @@ pub struct Known {
     /// The names of the workspace's audiences; `None` if the check is offline.
     pub audiences: Option<BTreeSet<String>>,
     /// The workspace's contact policy; `None` if the check is offline.
-    pub contact: Option<std::sync::Arc<crate::contact::ContactPolicy>>,
+    pub contact: Option<std::sync::Arc<crate::customers::contact::ContactPolicy>>,
     /// The workspace's identity settings; `None` if linking is off or the check is offline.
     pub identity: Option<crate::linking::Settings>,
     /// The signal types and fields received so far; `None` if the check is offline.
-    pub seen: Option<crate::seen::Seen>,
+    pub seen: Option<crate::language::seen::Seen>,
     /// The current time; `None` if dates are not checked.
-    pub now: Option<crate::time::Time>,
+    pub now: Option<crate::data::time::Time>,
     /// The template syntax for the journey's strings. A published version keeps the syntax that it
     /// was published with.
     pub syntax: Syntax,
@@ -98,7 +98,7 @@ impl Journey {
     /// hundreds of milliseconds, so call this when publishing or loading, never while deciding.
     ///
     /// ```
-    /// use sojourn_journey::compile::{Journey, Known};
+    /// use sojourn_journey::language::compile::{Journey, Known};
     /// let text = "
     /// journey: greeting
     /// entry: [{ on: web.form.submitted }]
@@ -241,7 +241,7 @@ impl<'k> Builder<'k> {
 
     fn build(&mut self, definition: &definition::Journey) -> Option<Compiled> {
         self.at_most(definition.stages.len(), MAX_STAGES, "stages", &definition.place);
-        self.zone = self.read(definition.zone.as_ref(), crate::reading::zone);
+        self.zone = self.read(definition.zone.as_ref(), crate::data::reading::zone);
         if definition.zone.is_some() || definition.lookback.is_some() {
             self.features.insert(Feature::ZoneAndLookback);
         }

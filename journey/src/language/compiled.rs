@@ -2,15 +2,15 @@
 //! *place*: a path such as `stage/offer/transition/0`. It is immutable, shared through `Arc`, and
 //! keeps neither the source file nor line numbers.
 
-use crate::action_kind::ActionKind;
-use crate::date_rule::DateRule;
-use crate::expr::Expression;
+use crate::customers::date_rule::DateRule;
+use crate::data::time::{Span, Time};
+use crate::executions::reminder::Reminder;
+use crate::executions::split::{Group, Split};
 use crate::feature::Feature;
-use crate::reminder::Reminder;
-use crate::split::{Group, Split};
-use crate::template::Template;
-use crate::time::{Span, Time};
-use crate::wait::{DateOptions, Wait};
+use crate::language::action_kind::ActionKind;
+use crate::language::expr::Expression;
+use crate::language::template::Template;
+use crate::language::wait::{DateOptions, Wait};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::str::FromStr;
@@ -67,7 +67,7 @@ pub struct Compiled {
     /// are sent as plain text.
     pub has_literal_tags: bool,
     /// The settings shared by all the journey's expressions.
-    pub base: crate::expr::Base,
+    pub base: crate::language::expr::Base,
 }
 
 impl Compiled {
@@ -339,7 +339,7 @@ impl CompiledEntry {
     pub fn trigger(&self) -> String {
         match &self.date {
             Some(date) => date.describe(),
-            None => crate::notice::describe_any(&self.on),
+            None => crate::customers::notice::describe_any(&self.on),
         }
     }
 
@@ -433,14 +433,14 @@ pub struct Action {
     /// The `await` name, under which the outcome becomes the fact `action.<name>.status`.
     pub awaited: Option<String>,
     /// The options that decide whether a message may be sent, such as `required` and `topic`.
-    pub options: crate::contact::message::MessageOptions,
+    pub options: crate::customers::contact::message::MessageOptions,
 }
 
 /// The body of an action: a JSON value whose strings may be templates.
 #[derive(Debug)]
 pub enum Body {
     /// A value without templates.
-    Plain(crate::value::Value),
+    Plain(crate::data::value::Value),
     /// A string with expressions or Liquid tags.
     Text(Template),
     /// An HTML template. The values inserted into it are escaped.

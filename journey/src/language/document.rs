@@ -7,7 +7,7 @@ mod json;
 
 pub use json::to_json;
 
-use crate::value::Value;
+use crate::data::value::Value;
 use serde::Deserialize;
 use serde::de::{Deserializer, Error, MapAccess, SeqAccess, Visitor};
 use serde_saphyr::{Location, Spanned};

@@ -15,9 +15,9 @@ pub use call::{Call, record_of};
 pub use request::{Payload, Request};
 pub use response::{Response, Verdict};
 
-use crate::expr::Expression;
-use crate::expr::allowance;
-use crate::value::Value;
+use crate::data::value::Value;
+use crate::language::expr::Expression;
+use crate::language::expr::allowance;
 use serde::Deserialize;
 use shape::{Shape, Text};
 use std::collections::BTreeMap;
@@ -227,7 +227,7 @@ impl Definition {
                 text.len()
             ));
         }
-        let read = || crate::compile::on_large_stack(|| read::definition(text));
+        let read = || crate::language::compile::on_large_stack(|| read::definition(text));
         allowance::limited(read)?.unwrap_or_else(|| {
             Err("the definition could not be parsed because of a bug in Sojourn; please report it"
                 .to_owned())

@@ -20,14 +20,14 @@
 //! upperAscii trim replace split join substring indexOf`. `happened` asks about the customer's earlier signals, and
 //! `in_audience` about their memberships. Only an audience's own condition can use `count` and `sum`.
 
-use crate::compiled::FactPath;
-use crate::customer::Customer;
-use crate::execution::Execution;
-use crate::reading::{self, Rules};
-use crate::signal::Signal;
-use crate::template::language::Formats;
-use crate::time::Time;
-use crate::value::Value;
+use crate::customers::customer::Customer;
+use crate::data::reading::{self, Rules};
+use crate::data::signal::Signal;
+use crate::data::time::Time;
+use crate::data::value::Value;
+use crate::executions::execution::Execution;
+use crate::language::compiled::FactPath;
+use crate::language::template::language::Formats;
 use jiff::tz::TimeZone;
 use std::collections::BTreeSet;
 use tree::Node;
@@ -69,7 +69,7 @@ pub const MAX_SOURCE: usize = 4 * 1024;
 #[derive(Clone, Debug)]
 pub struct Base {
     /// The journey's stages and owner; `None` outside a journey.
-    pub journey: Option<std::sync::Arc<crate::outline::Outline>>,
+    pub journey: Option<std::sync::Arc<crate::language::outline::Outline>>,
     /// The budget of one evaluation: one unit per step, and one per 64 bytes produced.
     pub cost: u64,
     /// The default time zone.

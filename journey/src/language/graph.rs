@@ -1,10 +1,10 @@
 //! Renders a journey as a Mermaid or Graphviz diagram.
 
-use crate::compiled::{Compiled, Transition, Trigger};
-use crate::expr::Expression;
-use crate::notice;
+use crate::customers::notice;
+use crate::language::compiled::{Compiled, Transition, Trigger};
+use crate::language::expr::Expression;
+use crate::language::wait::Wait;
 use crate::problem::short;
-use crate::wait::Wait;
 use std::fmt::Write;
 
 pub fn mermaid(journey: &Compiled) -> String {
@@ -257,7 +257,7 @@ pub fn dot_text(text: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use crate::compile::{Journey, Known};
+    use crate::language::compile::{Journey, Known};
 
     const TEXT: &str = r#"
 journey: j

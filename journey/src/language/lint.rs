@@ -19,9 +19,9 @@ mod split;
 mod stranded;
 mod task;
 
-use crate::compiled::{Action, Body, Compiled};
-use crate::definition::{self, Problems};
-use crate::template::Template;
+use crate::language::compiled::{Action, Body, Compiled};
+use crate::language::definition::{self, Problems};
+use crate::language::template::Template;
 
 pub(crate) fn lint(definition: &definition::Journey, compiled: &Compiled, problems: &mut Problems) {
     if compiled.entry.is_empty() {

@@ -1,11 +1,11 @@
 //! The fields of `execution` that come from the journey's definition: stage titles, applications, the owner and the URL.
 
-use crate::compiled::{Action, Compiled, Stage};
-use crate::execution::{Execution, Fact};
-use crate::expr::{Base, Scope};
-use crate::place::{Part, Place};
-use crate::template::Template;
-use crate::value::Value;
+use crate::data::value::Value;
+use crate::executions::execution::{Execution, Fact};
+use crate::language::compiled::{Action, Compiled, Stage};
+use crate::language::expr::{Base, Scope};
+use crate::language::place::{Part, Place};
+use crate::language::template::Template;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 

@@ -3,7 +3,7 @@
 
 /// The schema as JSON, with a line feed at its end.
 pub fn text() -> String {
-    let mut schema = schemars::schema_for!(crate::definition::Journey);
+    let mut schema = schemars::schema_for!(crate::language::definition::Journey);
     schema.insert("title".to_owned(), "A journey of Sojourn".into());
     let transition = schema.get_mut("$defs").and_then(|defs| defs.get_mut("Transition"));
     if let Some(transition) = transition {

@@ -35,7 +35,7 @@ pub struct Seen {
 /// A set of field names.
 #[derive(Clone, Debug, Default)]
 pub struct Fields {
-    /// Paths as [`crate::compiled::FactPath`] writes them. The parents of a path are included.
+    /// Paths as [`crate::language::compiled::FactPath`] writes them. The parents of a path are included.
     pub paths: BTreeSet<String>,
     /// The paths whose latest value was text.
     pub texts: BTreeSet<String>,
@@ -45,5 +45,5 @@ pub struct Fields {
 
 /// Whether Sojourn sends signals of this type itself.
 pub fn is_built_in(kind: &str) -> bool {
-    BUILT_IN.contains(&kind) || crate::notice::is_internal(kind)
+    BUILT_IN.contains(&kind) || crate::customers::notice::is_internal(kind)
 }

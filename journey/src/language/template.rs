@@ -4,8 +4,8 @@
 //! A stored template keeps the `Syntax` that it was saved with. `Marked` keeps inserted values
 //! apart from markup so that they can be escaped, and a `Budget` limits the cost of rendering.
 
-use crate::expr::{Base, Expression, Miss, Refused, Scope};
-use crate::value::Value;
+use crate::data::value::Value;
+use crate::language::expr::{Base, Expression, Miss, Refused, Scope};
 use liquid::{Fragment, Program};
 use placeholder::Placeholder;
 

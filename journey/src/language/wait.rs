@@ -2,9 +2,9 @@
 //! an offset, or sixteen business hours. It uses the time zone database compiled into the program, never the machine's,
 //! so every node computes the same instants.
 
-use crate::expr::{Base, Expression, Miss, Scope};
-use crate::reading;
-use crate::time::{Span, Time};
+use crate::data::reading;
+use crate::data::time::{Span, Time};
+use crate::language::expr::{Base, Expression, Miss, Scope};
 use jiff::civil::{self, Date, DateTime};
 use jiff::tz::TimeZone;
 use std::collections::BTreeSet;

@@ -1,9 +1,9 @@
 //! The reasons to keep two customers apart although an identifier connects them.
 
 use super::Settings;
-use crate::customer::Customer;
+use crate::customers::customer::Customer;
+use crate::data::signal::Identifier;
 use crate::limits;
-use crate::signal::Identifier;
 
 impl Settings {
     /// Explains why two customers must not be merged automatically; `None` if they may be.

@@ -1,14 +1,14 @@
 //! Merges two customer records, and separates an identifier from one.
 
 use super::{Link, keep_newest};
-use crate::address::{ADDRESSES, is_blank};
-use crate::contact::consent::{self, UNSUBSCRIBED};
-use crate::customer::{Attribute, Customer};
-use crate::early::EarlyFact;
+use crate::customers::address::{ADDRESSES, is_blank};
+use crate::customers::contact::consent::{self, UNSUBSCRIBED};
+use crate::customers::customer::{Attribute, Customer};
+use crate::customers::early::EarlyFact;
+use crate::data::placeholder::is_placeholder;
+use crate::data::signal::Identifier;
+use crate::data::value::Value;
 use crate::limits;
-use crate::placeholder::is_placeholder;
-use crate::signal::Identifier;
-use crate::value::Value;
 use std::collections::BTreeMap;
 
 impl Customer {

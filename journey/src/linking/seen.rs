@@ -1,8 +1,8 @@
 //! Identifiers that a customer's signals have carried, whether or not they were linked.
 
 use super::Settings;
-use crate::customer::Customer;
-use crate::signal::Identifier;
+use crate::customers::customer::Customer;
+use crate::data::signal::Identifier;
 
 impl Settings {
     /// The identifiers that a customer received before linking was turned on, and that a backfill would try to link.

@@ -1,8 +1,8 @@
 //! A workspace's identity settings, and how they apply to a signal's identifiers.
 
+use crate::data::placeholder::{is_empty_word, is_placeholder};
+use crate::data::signal::{Identifier, Signal};
 use crate::limits;
-use crate::placeholder::{is_empty_word, is_placeholder};
-use crate::signal::{Identifier, Signal};
 use std::collections::BTreeSet;
 
 /// Which identifiers a workspace links into one customer.

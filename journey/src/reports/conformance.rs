@@ -2,8 +2,8 @@
 //! because paths do not contain the data that conditions test. Nor do they contain audience notices or date signals, so
 //! those are assumed to be possible between any two signals.
 
-use crate::compiled::{Compiled, Reentry, Stage, Transition, Trigger};
-use crate::notice::is_internal;
+use crate::customers::notice::is_internal;
+use crate::language::compiled::{Compiled, Reentry, Stage, Transition, Trigger};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Which signals may begin a path, and which may follow one another.
@@ -166,7 +166,7 @@ fn without_signal(journey: &Compiled, stage: &Stage) -> Vec<JourneyPosition> {
 #[cfg(test)]
 mod tests {
     use super::order;
-    use crate::compile::{Journey, Known};
+    use crate::language::compile::{Journey, Known};
 
     fn follows(text: &str) -> Vec<String> {
         let checked = Journey::compile(text, &Known::default()).expect("a journey");

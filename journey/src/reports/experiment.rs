@@ -5,10 +5,10 @@
 
 pub mod metric;
 
-use crate::compiled::Compiled;
-use crate::draw::DRAWS;
-use crate::split::{Group, Split};
-use crate::tally::{GroupTally, SplitTally};
+use crate::data::draw::DRAWS;
+use crate::executions::split::{Group, Split};
+use crate::language::compiled::Compiled;
+use crate::reports::tally::{GroupTally, SplitTally};
 
 /// The minimum size of both groups before a difference can be significant.
 pub const MIN_CUSTOMERS: u64 = 100;
@@ -33,7 +33,7 @@ pub enum Measure {
         /// The goal's window, as written.
         within: Option<String>,
     },
-    /// Ending with the outcome [`crate::split::CONVERTED`], in a journey without a goal.
+    /// Ending with the outcome [`crate::executions::split::CONVERTED`], in a journey without a goal.
     Converted,
     /// Nothing: the journey had no goal, and the customers were assigned below feature level 9.
     Nothing,

@@ -4,11 +4,11 @@ mod fields;
 
 pub use fields::field_of;
 
-use crate::customer::Customer;
-use crate::expr::{Base, Expression, Scope, allowance};
-use crate::signal::Signal;
-use crate::time::Time;
-use crate::value::Value;
+use crate::customers::customer::Customer;
+use crate::data::signal::Signal;
+use crate::data::time::Time;
+use crate::data::value::Value;
+use crate::language::expr::{Base, Expression, Scope, allowance};
 use std::collections::BTreeMap;
 
 /// The most conditions in one request. Each is parsed on its own thread.
@@ -164,7 +164,7 @@ fn scope<'a>(signal: &'a Signal, customer: &'a Customer) -> Scope<'a> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::signal::Identifier;
+    use crate::data::signal::Identifier;
 
     #[test]
     fn conditions_test_signal_data() {

@@ -12,16 +12,16 @@ mod messages;
 mod sketch;
 mod splits;
 
-pub use crate::reason::NO_RELAY;
+pub use crate::data::reason::NO_RELAY;
 pub use durations::Durations;
 pub use entries::EntryTally;
 pub use messages::{Engagement, FROM_CLICK, MessageTally, skips_action};
 pub use sketch::{ACCURACY, Sketch};
 pub use splits::{GroupTally, SplitTally};
 
-use crate::event::{Cause, Event, EventKind};
-use crate::execution::{Execution, Status};
-use crate::time::Time;
+use crate::data::time::Time;
+use crate::executions::event::{Cause, Event, EventKind};
+use crate::executions::execution::{Execution, Status};
 use std::collections::BTreeMap;
 
 /// A collection of visit durations.
@@ -345,7 +345,7 @@ impl<D: Distribution> Tally<D> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::signal::Identifier;
+    use crate::data::signal::Identifier;
 
     #[test]
     fn visit_durations_are_never_negative() {
@@ -388,7 +388,7 @@ mod tests {
         let (first, then) = events.split_at(2);
         counters.count("w", None, first);
         let mut state = Execution::begin(&first[0]).expect("it starts");
-        crate::evolve::evolve(&mut state, &first[1]);
+        crate::executions::evolve::evolve(&mut state, &first[1]);
         counters.count("w", Some(&state), then);
         let stages = &counters.of("w", "j", 1).stages;
         let time = |stage: &str| (stages[stage].completed, stages[stage].sum_micros);

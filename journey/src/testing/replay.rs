@@ -1,14 +1,14 @@
 //! Replays customers' recorded inputs through a definition, one customer at a time and by event time.
 
-use crate::audience::Audience;
-use crate::compiled::Compiled;
-use crate::decide::AttemptResult;
-use crate::event::EventKind;
-use crate::execution::{Execution, Status};
-use crate::signal::{Identifier, Signal};
-use crate::simulate::{Key, Simulation};
-use crate::tally::{JourneyTally, Tally};
-use crate::time::Time;
+use crate::customers::audience::Audience;
+use crate::data::signal::{Identifier, Signal};
+use crate::data::time::Time;
+use crate::executions::decide::AttemptResult;
+use crate::executions::event::EventKind;
+use crate::executions::execution::{Execution, Status};
+use crate::language::compiled::Compiled;
+use crate::reports::tally::{JourneyTally, Tally};
+use crate::testing::simulate::{Key, Simulation};
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::sync::Arc;

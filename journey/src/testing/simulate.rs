@@ -1,20 +1,20 @@
 //! Runs journeys on a virtual clock that only inputs advance. `journey test`, `simulate` and the sandbox are built on
-//! it, and it runs the same [turn](crate::turn) as a server. Actions are recorded and settled as skipped
+//! it, and it runs the same [turn](crate::customers::turn) as a server. Actions are recorded and settled as skipped
 //! instead of being run, except for awaited actions, which wait for [`Simulation::result`], and for messages
 //! if there is an [outbox](Simulation::use_outbox).
 
-use crate::compiled::Compiled;
-use crate::customer::Customer;
-use crate::decide::{AttemptResult, Command, Refusal};
-use crate::event::Action;
-use crate::execution::Execution;
+use crate::customers::customer::Customer;
+use crate::customers::plan::Catalog;
+use crate::customers::turn::{Delivery, Input};
+use crate::data::signal::{Identifier, Signal};
+use crate::data::time::Time;
+use crate::executions::decide::{AttemptResult, Command, Refusal};
+use crate::executions::event::Action;
+use crate::executions::execution::Execution;
+use crate::executions::owed::{next_due, next_timer};
+use crate::executions::split::Assigned;
 use crate::feature::NEWEST_LEVEL;
-use crate::owed::{next_due, next_timer};
-use crate::plan::Catalog;
-use crate::signal::{Identifier, Signal};
-use crate::split::Assigned;
-use crate::time::Time;
-use crate::turn::{Delivery, Input};
+use crate::language::compiled::Compiled;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 

@@ -24,19 +24,19 @@
 //!
 //! docs/journeys/journey-tests.md describes every key, including those for versions, merges, history, messages and audiences.
 
-use crate::audience::Audience;
-use crate::compiled::Compiled;
-use crate::decide::{Command, CommandKind};
-use crate::document::Written;
-use crate::event::EventKind;
-use crate::execution::{Execution, Status};
+use crate::customers::audience::Audience;
+use crate::data::signal::{Identifier, Signal};
+use crate::data::time::{Span, Time};
+use crate::data::value::Value;
+use crate::executions::decide::{Command, CommandKind};
+use crate::executions::event::EventKind;
+use crate::executions::execution::{Execution, Status};
+use crate::language::compiled::Compiled;
+use crate::language::document::Written;
+use crate::language::wait;
 use crate::linking::{MERGED, Settings};
 use crate::problem::{Problem, Severity, short};
-use crate::signal::{Identifier, Signal};
-use crate::simulate::{Key, PartOutcome, SignalOutcome, Simulation};
-use crate::time::{Span, Time};
-use crate::value::Value;
-use crate::wait;
+use crate::testing::simulate::{Key, PartOutcome, SignalOutcome, Simulation};
 use serde_saphyr::Spanned;
 use std::cell::RefCell;
 use std::collections::BTreeMap;

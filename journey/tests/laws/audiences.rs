@@ -10,10 +10,10 @@ use crate::random::Random;
 use crate::{Checked, seeds};
 use oracle::DAY;
 use run::{NAMES, PER_DAY, Run, SETTLE};
-use sojourn_journey::audience::notice_of;
-use sojourn_journey::receipt::Fate;
-use sojourn_journey::simulate::Notice;
-use sojourn_journey::time::{Span, Time};
+use sojourn_journey::customers::audience::notice_of;
+use sojourn_journey::data::time::{Span, Time};
+use sojourn_journey::executions::receipt::Fate;
+use sojourn_journey::testing::simulate::Notice;
 use std::collections::{BTreeMap, BTreeSet};
 use steps::{AUDIENCES, CUSTOMERS, Step};
 

@@ -4,7 +4,7 @@ use crate::journeys::EVERYTHING;
 use crate::scenario::{Operation, Row, Scenario};
 use crate::world::{World, time};
 use crate::{check, same};
-use sojourn_journey::value::Value;
+use sojourn_journey::data::value::Value;
 
 #[test]
 fn an_import_affects_a_live_run_only_when_it_is_woken() {

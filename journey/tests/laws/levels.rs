@@ -5,7 +5,7 @@ use crate::journeys::{Disguise, EVERYTHING};
 use crate::random::Random;
 use crate::scenario::{Operation, Row, Scenario};
 use crate::world::World;
-use sojourn_journey::event::EventKind;
+use sojourn_journey::executions::event::EventKind;
 
 pub fn with_everything(random: &mut Random) -> Scenario {
     let mut scenario = Scenario::random(random, EVERYTHING, &["a", "b"]);

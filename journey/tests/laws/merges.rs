@@ -5,8 +5,8 @@ use crate::random::Random;
 use crate::scenario::{Operation, Row, Scenario};
 use crate::world::{WORKSPACE, World, other, time};
 use crate::{check, same};
-use sojourn_journey::event::EventKind;
-use sojourn_journey::simulate::Key;
+use sojourn_journey::executions::event::EventKind;
+use sojourn_journey::testing::simulate::Key;
 
 fn with_merge(random: &mut Random, allowed: Allowed) -> Scenario {
     let mut scenario = Scenario::random(random, allowed, &["a", "b"]);

@@ -4,9 +4,9 @@ use crate::journeys::{Allowed, EVERYTHING};
 use crate::scenario::{Operation, Scenario};
 use crate::world::{World, time};
 use crate::{check, same};
-use sojourn_journey::contact::screen::Audience;
-use sojourn_journey::event::EventKind;
-use sojourn_journey::simulate::Key;
+use sojourn_journey::customers::contact::screen::Audience;
+use sojourn_journey::executions::event::EventKind;
+use sojourn_journey::testing::simulate::Key;
 use std::collections::{BTreeMap, BTreeSet};
 
 #[test]

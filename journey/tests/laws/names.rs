@@ -5,8 +5,8 @@ use crate::random::Random;
 use crate::scenario::{Operation, Row, Scenario};
 use crate::world::{World, subject};
 use crate::{check, same};
-use sojourn_journey::event::EventKind;
-use sojourn_journey::place::{Part, Place};
+use sojourn_journey::executions::event::EventKind;
+use sojourn_journey::language::place::{Part, Place};
 use std::cell::Cell;
 use std::collections::BTreeSet;
 

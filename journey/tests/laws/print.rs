@@ -5,8 +5,8 @@ use crate::random::Random;
 use crate::scenario::{Operation, Row, Scenario, Step};
 use crate::world::{World, compile, other, row_time, stage_map, subject, time};
 use serde_json::json;
-use sojourn_journey::event::EventKind;
-use sojourn_journey::execution::Status;
+use sojourn_journey::executions::event::EventKind;
+use sojourn_journey::executions::execution::Status;
 use std::fmt::Write;
 
 /// Returns the journey and its test file. Each step expects what actually happened, so correcting
@@ -98,7 +98,7 @@ fn a_printed_scenario_is_a_test_file_that_passes() {
             scenario.insert(random, 2, "a", what);
         }
         let (journey, tests) = files(&scenario);
-        let report = sojourn_journey::testfile::run(&tests, &compile(&journey));
+        let report = sojourn_journey::testing::testfile::run(&tests, &compile(&journey));
         assert!(report.as_ref().is_ok_and(|r| r.passed()), "{report:?}\n{journey}\n{tests}");
     }
 }

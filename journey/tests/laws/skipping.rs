@@ -5,10 +5,10 @@ use crate::check;
 use crate::journeys::KINDS;
 use crate::levels::with_everything;
 use crate::world::{WORKSPACE, World, compile, time};
-use sojourn_journey::decide::{Gate, Input, Moment, decide, skip};
-use sojourn_journey::signal::{Identifier, Signal};
-use sojourn_journey::simulate::Simulation;
-use sojourn_journey::value::Value;
+use sojourn_journey::data::signal::{Identifier, Signal};
+use sojourn_journey::data::value::Value;
+use sojourn_journey::executions::decide::{Gate, Input, Moment, decide, skip};
+use sojourn_journey::testing::simulate::Simulation;
 
 fn signal(kind: &str, data: &str, attributes: &str) -> Signal {
     let map = |json: &str| match Value::from_json(json.as_bytes()) {

@@ -2,19 +2,19 @@
 
 use crate::journeys::Disguise;
 use crate::scenario::{Operation, Row, Scenario, Step};
-use sojourn_journey::compile::{Journey, Known};
-use sojourn_journey::compiled::Compiled;
-use sojourn_journey::contact::ContactPolicy;
-use sojourn_journey::decide::{Command, CommandKind};
-use sojourn_journey::event::{Action, Event, EventKind};
-use sojourn_journey::execution::Execution;
+use sojourn_journey::customers::contact::ContactPolicy;
+use sojourn_journey::data::signal::{Identifier, Signal};
+use sojourn_journey::data::time::{Span, Time};
+use sojourn_journey::data::value::Value;
+use sojourn_journey::executions::decide::{Command, CommandKind};
+use sojourn_journey::executions::event::{Action, Event, EventKind};
+use sojourn_journey::executions::execution::Execution;
+use sojourn_journey::executions::migration::Migration;
+use sojourn_journey::language::compile::{Journey, Known};
+use sojourn_journey::language::compiled::Compiled;
 use sojourn_journey::linking::Settings;
-use sojourn_journey::migration::Migration;
-use sojourn_journey::signal::{Identifier, Signal};
-use sojourn_journey::simulate::{Key, Simulation};
-use sojourn_journey::tally::Tally;
-use sojourn_journey::time::{Span, Time};
-use sojourn_journey::value::Value;
+use sojourn_journey::reports::tally::Tally;
+use sojourn_journey::testing::simulate::{Key, Simulation};
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -26,7 +26,7 @@ const END: i64 = 12 * 86_400;
 
 /// The time that is this many seconds from the start of a scenario.
 pub fn time(seconds: i64) -> Time {
-    let start = Time::parse(sojourn_journey::testfile::DEFAULT_START).expect("a time");
+    let start = Time::parse(sojourn_journey::testing::testfile::DEFAULT_START).expect("a time");
     start.plus(Span::from_seconds(seconds))
 }
 

@@ -2,14 +2,14 @@
 //! never block a move.
 
 use crate::helper::{World, at, check, key, signal};
-use sojourn_journey::customer::Customer;
-use sojourn_journey::decide::{AttemptResult, Input, Moment, decide};
-use sojourn_journey::enter::enter;
-use sojourn_journey::event::EventKind;
-use sojourn_journey::evolve::evolve;
-use sojourn_journey::execution::Execution;
-use sojourn_journey::owed::{Effect, owed};
-use sojourn_journey::simulate::Key;
+use sojourn_journey::customers::customer::Customer;
+use sojourn_journey::executions::decide::{AttemptResult, Input, Moment, decide};
+use sojourn_journey::executions::enter::enter;
+use sojourn_journey::executions::event::EventKind;
+use sojourn_journey::executions::evolve::evolve;
+use sojourn_journey::executions::execution::Execution;
+use sojourn_journey::executions::owed::{Effect, owed};
+use sojourn_journey::testing::simulate::Key;
 
 const SCORE: &str = r#"
 journey: j
@@ -183,7 +183,7 @@ stages:
         );
         let mut world = World::new(&[&text]);
         world.step("0s", "a.start");
-        sojourn_journey::owed::ready(world.execution()).count()
+        sojourn_journey::executions::owed::ready(world.execution()).count()
     };
     assert_eq!((world("task"), world("call")), (2, 1));
 }
@@ -205,7 +205,7 @@ fn an_action_keeps_its_place_and_number() {
     world.simulation.signal(&signal(
         r#"a.start {"who":"ann"}"#,
         "s1",
-        sojourn_journey::time::Time(crate::helper::START),
+        sojourn_journey::data::time::Time(crate::helper::START),
     ));
     let events = world.events();
     let (number, action) = events
@@ -287,7 +287,7 @@ stages:
 "#;
     let mut world = World::new(&[journey]);
     let ready = |world: &World| -> Vec<String> {
-        let owed = sojourn_journey::owed::ready(world.execution());
+        let owed = sojourn_journey::executions::owed::ready(world.execution());
         owed.map(|o| o.action.place.clone()).collect()
     };
     world.step("0s", "a.start");
@@ -347,7 +347,7 @@ stages:
     };
     // The list position and number of each action that is ready.
     let free = |state: &Execution| -> Vec<(char, u64)> {
-        sojourn_journey::owed::ready(state)
+        sojourn_journey::executions::owed::ready(state)
             .map(|o| (o.action.place.chars().last().expect("a place"), o.number))
             .collect()
     };

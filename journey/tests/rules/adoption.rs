@@ -1,18 +1,18 @@
 //! What a merge does to the runs of two customers: their numbers, their IDs, and re-entry.
 
 use crate::helper::{at, compile, signal};
-use sojourn_journey::adoption::{Merge, Position, adopt, settle};
-use sojourn_journey::compiled::Compiled;
-use sojourn_journey::customer::Customer;
-use sojourn_journey::decide::{Input, Moment, decide};
-use sojourn_journey::enter::enter;
-use sojourn_journey::event::Event;
-use sojourn_journey::evolve::evolve;
-use sojourn_journey::execution::Execution;
+use sojourn_journey::customers::adoption::{Merge, Position, adopt, settle};
+use sojourn_journey::customers::customer::Customer;
+use sojourn_journey::customers::plan::{Catalog, JourneyState, PlanPart, plan};
+use sojourn_journey::data::signal::Identifier;
+use sojourn_journey::executions::decide::{Input, Moment, decide};
+use sojourn_journey::executions::enter::enter;
+use sojourn_journey::executions::event::Event;
+use sojourn_journey::executions::evolve::evolve;
+use sojourn_journey::executions::execution::Execution;
 use sojourn_journey::feature::NEWEST_LEVEL;
+use sojourn_journey::language::compiled::Compiled;
 use sojourn_journey::linking::{Link, LinkCause};
-use sojourn_journey::plan::{Catalog, JourneyState, PlanPart, plan};
-use sojourn_journey::signal::Identifier;
 use std::sync::Arc;
 
 /// A catalog with one journey, `j`.

@@ -1,10 +1,10 @@
 //! Audience files: their error messages, and their use in journey tests, trials and replays.
 
 use crate::helper::{at, compile, problems, signal};
-use sojourn_journey::audience::Audience;
-use sojourn_journey::replay::{Replay, ReplayStep};
-use sojourn_journey::testfile::{self, Trial, try_out_checked};
-use sojourn_journey::time::Span;
+use sojourn_journey::customers::audience::Audience;
+use sojourn_journey::data::time::Span;
+use sojourn_journey::testing::replay::{Replay, ReplayStep};
+use sojourn_journey::testing::testfile::{self, Trial, try_out_checked};
 use std::sync::Arc;
 
 const DORMANT: &str =

@@ -1,7 +1,7 @@
 //! How audiences read nulls, numeric text, dates and zones.
 
 use crate::helper::{World, at, key};
-use sojourn_journey::audience::{Audience, Verdict};
+use sojourn_journey::customers::audience::{Audience, Verdict};
 use std::sync::Arc;
 
 /// The verdict for a new customer with these signals, which must not depend on when the audience is saved.

@@ -1,11 +1,11 @@
 //! Operators' commands (override, hold, resume and stop), and the inputs that are queued during a hold.
 
 use crate::helper::{World, check, compile, key, signal};
-use sojourn_journey::decide::{CommandKind, Gate, Input, Moment, decide};
+use sojourn_journey::data::time::Time;
+use sojourn_journey::executions::decide::{CommandKind, Gate, Input, Moment, decide};
+use sojourn_journey::executions::owed::{Effect, owed};
+use sojourn_journey::executions::receipt::{Fate, fate};
 use sojourn_journey::limits;
-use sojourn_journey::owed::{Effect, owed};
-use sojourn_journey::receipt::{Fate, fate};
-use sojourn_journey::time::Time;
 
 const J: &str = r#"
 journey: j
@@ -164,7 +164,7 @@ fn a_held_journey_holds_all_its_executions_until_it_is_released() {
     let mut apply = |input: Input<'_>, moment: Moment| {
         let events = decide(&compiled, &state, &customer, input, moment).expect("no refusal");
         for event in &events {
-            sojourn_journey::evolve::evolve(&mut state, event);
+            sojourn_journey::executions::evolve::evolve(&mut state, event);
         }
         (events, state.clone())
     };

@@ -1,11 +1,11 @@
 //! Signal routing across journey versions and deactivations.
 
 use crate::helper::{at, compile, key, signal};
-use sojourn_journey::compiled::Compiled;
-use sojourn_journey::customer::Customer;
-use sojourn_journey::decide::Moment;
-use sojourn_journey::enter::enter;
-use sojourn_journey::plan::{Catalog, JourneyState, PlanPart, plan};
+use sojourn_journey::customers::customer::Customer;
+use sojourn_journey::customers::plan::{Catalog, JourneyState, PlanPart, plan};
+use sojourn_journey::executions::decide::Moment;
+use sojourn_journey::executions::enter::enter;
+use sojourn_journey::language::compiled::Compiled;
 use std::sync::Arc;
 
 const ONE: &str = r#"
@@ -108,15 +108,15 @@ fn without_a_live_version_signals_still_reach_existing_runs() {
     let shelf = Shelf { live: None, ..shelf(JourneyState::Active) };
     let mut customer = inside();
     assert_eq!(parts(&shelf, Some(&customer), "a.start"), ["existing run 1 version 1"]);
-    customer.runs[0].status = sojourn_journey::execution::Status::Completed;
+    customer.runs[0].status = sojourn_journey::executions::execution::Status::Completed;
     customer.runs[0].ended = Some(at("1m"));
     assert_eq!(parts(&shelf, Some(&customer), "a.start"), ["ended run 1"]);
 }
 
 #[test]
 fn a_record_keeps_the_latest_run_of_each_instance() {
-    use sojourn_journey::event::{Event, EventKind};
-    use sojourn_journey::execution::Status;
+    use sojourn_journey::executions::event::{Event, EventKind};
+    use sojourn_journey::executions::execution::Status;
     let mut customer = inside();
     let event = |number, what| Event { number, at: at("2h"), occurred: at("2h"), what };
     let by = |t: &str| t.to_owned();
@@ -167,10 +167,10 @@ stages:
 
 #[test]
 fn the_record_forgets_the_runs_that_ended_first_and_gives_no_number_twice() {
-    use sojourn_journey::event::{Event, EventKind};
-    use sojourn_journey::execution::Status;
+    use sojourn_journey::data::time::Span;
+    use sojourn_journey::executions::event::{Event, EventKind};
+    use sojourn_journey::executions::execution::Status;
     use sojourn_journey::limits::RUNS;
-    use sojourn_journey::time::Span;
     let mut customer = Customer::new(key());
     let note = |customer: &mut Customer, instance: &str, run, second, what| {
         let time = at("0s").plus(Span::from_seconds(second));

@@ -1,9 +1,9 @@
 //! Consent follows the time at which things happened, and only explicit consent lifts an opt-out.
 
 use crate::helper::{at, key, signal};
-use sojourn_journey::contact::consent::unsubscribed_at;
-use sojourn_journey::customer::{Attribute, Customer};
-use sojourn_journey::value::Value;
+use sojourn_journey::customers::contact::consent::unsubscribed_at;
+use sojourn_journey::customers::customer::{Attribute, Customer};
+use sojourn_journey::data::value::Value;
 
 const OUT: &str = r#"crm.sync attributes={"unsubscribed":"Yes"}"#;
 const SYNC: &str = r#"crm.sync attributes={"unsubscribed":false}"#;

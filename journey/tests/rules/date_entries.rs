@@ -1,12 +1,12 @@
 //! Entry rules with `date`. The clock starts on 5 January 2026 at 08:00 UTC.
 
 use crate::helper::{START, World, compile, key, map, problems};
-use sojourn_journey::audience::{ArmedDate, DateEntries};
-use sojourn_journey::compiled::Compiled;
-use sojourn_journey::customer::{Attribute, Customer};
-use sojourn_journey::draw::is_in_share;
-use sojourn_journey::signal::{Identifier, Signal};
-use sojourn_journey::time::Time;
+use sojourn_journey::customers::audience::{ArmedDate, DateEntries};
+use sojourn_journey::customers::customer::{Attribute, Customer};
+use sojourn_journey::data::draw::is_in_share;
+use sojourn_journey::data::signal::{Identifier, Signal};
+use sojourn_journey::data::time::Time;
+use sojourn_journey::language::compiled::Compiled;
 use std::sync::Arc;
 
 const YEARLY: &str = "every: year, at: '09:00'";

@@ -2,14 +2,14 @@
 //! to the audience.
 
 use crate::helper::{World, at, compile, key, signal};
-use sojourn_journey::activity::Collector;
-use sojourn_journey::audience::{Audience, Audiences, DateEntries, Saved};
-use sojourn_journey::compiled::Compiled;
-use sojourn_journey::decide::{self, Moment};
-use sojourn_journey::execution::Status;
-use sojourn_journey::plan::{Catalog, JourneyState};
-use sojourn_journey::reading::Rules;
-use sojourn_journey::turn::{self, Context, Delivery, Fetched, Input, Prepared, Record};
+use sojourn_journey::customers::activity::Collector;
+use sojourn_journey::customers::audience::{Audience, Audiences, DateEntries, Saved};
+use sojourn_journey::customers::plan::{Catalog, JourneyState};
+use sojourn_journey::customers::turn::{self, Context, Delivery, Fetched, Input, Prepared, Record};
+use sojourn_journey::data::reading::Rules;
+use sojourn_journey::executions::decide::{self, Moment};
+use sojourn_journey::executions::execution::Status;
+use sojourn_journey::language::compiled::Compiled;
 use std::sync::Arc;
 
 const OFFER: &str = "

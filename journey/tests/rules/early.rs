@@ -1,8 +1,8 @@
 //! Data from before an execution started: attributes always count, and facts count with `lookback`.
 
 use crate::helper::{World, at, check_all, signal};
-use sojourn_journey::compile::{Journey, Known};
-use sojourn_journey::why::why_after;
+use sojourn_journey::executions::why::why_after;
+use sojourn_journey::language::compile::{Journey, Known};
 
 const PARCEL: &str = r#"
 journey: parcel

@@ -2,8 +2,8 @@
 
 use crate::helper::{World, at, check};
 use crate::time::stage;
-use sojourn_journey::event::{Event, EventKind};
-use sojourn_journey::evolve::evolve;
+use sojourn_journey::executions::event::{Event, EventKind};
+use sojourn_journey::executions::evolve::evolve;
 use sojourn_journey::limits;
 
 const DEAL: &str = "Crm.Deal.updated";

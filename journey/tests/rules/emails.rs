@@ -1,9 +1,9 @@
 //! Rendering of email actions, and routing of the signals that report on an email.
 
 use crate::helper::{World, check, check_all};
-use sojourn_journey::compile::{Journey, Known};
+use sojourn_journey::data::value::Value;
 use sojourn_journey::feature::Feature;
-use sojourn_journey::value::Value;
+use sojourn_journey::language::compile::{Journey, Known};
 
 fn journey(email: &str) -> String {
     format!(

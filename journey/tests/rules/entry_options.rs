@@ -1,10 +1,10 @@
 //! Entry rules with a starting stage, dates and a cap. The clock starts on 5 January 2026 at 08:00 UTC.
 
 use crate::helper::{World, check, compile};
-use sojourn_journey::changes::changes;
-use sojourn_journey::compile::{Journey, Known};
 use sojourn_journey::feature::Feature;
-use sojourn_journey::graph::mermaid;
+use sojourn_journey::language::changes::changes;
+use sojourn_journey::language::compile::{Journey, Known};
+use sojourn_journey::language::graph::mermaid;
 
 fn journey(rules: &str) -> String {
     format!(

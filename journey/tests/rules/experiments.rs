@@ -1,10 +1,10 @@
 //! The experiment report: its arithmetic, and how often it is right when people check it every day.
 
 use crate::helper::compile;
-use sojourn_journey::compiled::Compiled;
-use sojourn_journey::experiment::metric::Sample;
-use sojourn_journey::experiment::{Period, periods};
-use sojourn_journey::tally::{GroupTally, SplitTally};
+use sojourn_journey::language::compiled::Compiled;
+use sojourn_journey::reports::experiment::metric::Sample;
+use sojourn_journey::reports::experiment::{Period, periods};
+use sojourn_journey::reports::tally::{GroupTally, SplitTally};
 use std::io::Write;
 use std::sync::Arc;
 

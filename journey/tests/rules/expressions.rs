@@ -1,9 +1,9 @@
 //! Expressions where CEL and RE2 prescribe the result, and the warning about divisions of whole numbers.
 
-use sojourn_journey::compile::{Journey, Known};
 use sojourn_journey::feature::Feature;
+use sojourn_journey::language::compile::{Journey, Known};
 use sojourn_journey::problem::{Problem, Severity};
-use sojourn_journey::testfile;
+use sojourn_journey::testing::testfile;
 
 fn journey(condition: &str) -> String {
     let condition = serde_json::Value::from(condition);

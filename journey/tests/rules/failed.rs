@@ -1,9 +1,9 @@
 //! A failed action is kept until a user retries or skips it.
 
 use crate::helper::{World, check};
-use sojourn_journey::event::EventKind;
+use sojourn_journey::executions::event::EventKind;
+use sojourn_journey::executions::owed::{owed, ready};
 use sojourn_journey::limits;
-use sojourn_journey::owed::{owed, ready};
 
 const SCORE: &str = r#"
 journey: j
@@ -294,8 +294,12 @@ fn why_names_what_is_to_be_retried_or_skipped() {
     let world = failed_once();
     let compiled = crate::helper::compile(SCORE);
     let customer = world.simulation.customer(&crate::helper::key()).expect("a customer");
-    let why =
-        sojourn_journey::why::why(&compiled, world.execution(), customer, crate::helper::at("2m"));
+    let why = sojourn_journey::executions::why::why(
+        &compiled,
+        world.execution(),
+        customer,
+        crate::helper::at("2m"),
+    );
     assert!(
         why.text.ends_with(
             "; retry or skip manually: failed action 1 (stage/one/enter/0 after 1 attempts)"

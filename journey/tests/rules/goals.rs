@@ -1,11 +1,11 @@
 //! What an execution remembers about the timing of its goal.
 
 use crate::helper::{World, at, compile, key, signal};
-use sojourn_journey::execution::{Execution, Status};
+use sojourn_journey::data::signal::Identifier;
+use sojourn_journey::executions::execution::{Execution, Status};
+use sojourn_journey::executions::migration::Migration;
 use sojourn_journey::linking::Settings;
-use sojourn_journey::migration::Migration;
-use sojourn_journey::signal::Identifier;
-use sojourn_journey::simulate::Key;
+use sojourn_journey::testing::simulate::Key;
 
 /// A journey that continues after its goal. `window` is added to the goal's keys.
 fn journey(window: &str) -> String {

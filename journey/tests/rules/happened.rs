@@ -1,10 +1,10 @@
 //! `happened`: conditions on a customer's earlier signals.
 
 use crate::helper::{World, at, check, compile};
-use sojourn_journey::activity::{Activity, Occurrences};
-use sojourn_journey::compile::{Journey, Known};
+use sojourn_journey::customers::activity::{Activity, Occurrences};
 use sojourn_journey::feature::Feature;
-use sojourn_journey::template::Template;
+use sojourn_journey::language::compile::{Journey, Known};
+use sojourn_journey::language::template::Template;
 
 fn journey(top: &str, transition: &str) -> String {
     format!(

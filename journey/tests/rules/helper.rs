@@ -1,14 +1,14 @@
 //! Runs tables of steps in a simulation, and formats the events compactly for comparison.
 
-use sojourn_journey::compile::{Journey, Known};
-use sojourn_journey::compiled::Compiled;
-use sojourn_journey::decide::{AttemptResult, Command, CommandKind};
-use sojourn_journey::event::{ActionOutcome, Cause, Event, EventKind};
-use sojourn_journey::execution::{Execution, VARIABLE_SINCE};
-use sojourn_journey::signal::{Identifier, Signal};
-use sojourn_journey::simulate::{Key, SignalOutcome, Simulation};
-use sojourn_journey::time::{Span, Time};
-use sojourn_journey::value::Value;
+use sojourn_journey::data::signal::{Identifier, Signal};
+use sojourn_journey::data::time::{Span, Time};
+use sojourn_journey::data::value::Value;
+use sojourn_journey::executions::decide::{AttemptResult, Command, CommandKind};
+use sojourn_journey::executions::event::{ActionOutcome, Cause, Event, EventKind};
+use sojourn_journey::executions::execution::{Execution, VARIABLE_SINCE};
+use sojourn_journey::language::compile::{Journey, Known};
+use sojourn_journey::language::compiled::Compiled;
+use sojourn_journey::testing::simulate::{Key, SignalOutcome, Simulation};
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -58,7 +58,7 @@ pub fn key() -> Identifier {
 }
 
 pub fn after(text: &str) -> Span {
-    sojourn_journey::wait::exact(text).expect("a span")
+    sojourn_journey::language::wait::exact(text).expect("a span")
 }
 
 pub fn at(text: &str) -> Time {
@@ -161,11 +161,11 @@ impl World {
     }
 
     /// Why the latest execution is where it is.
-    pub fn why(&self, when: &str) -> sojourn_journey::why::Explanation {
+    pub fn why(&self, when: &str) -> sojourn_journey::executions::why::Explanation {
         let execution = self.execution();
         let journey = self.simulation.journey(&execution.journey);
         let customer = self.simulation.customer(&execution.customer);
-        sojourn_journey::why::why(
+        sojourn_journey::executions::why::why(
             journey.expect("its journey"),
             execution,
             customer.expect("its customer"),

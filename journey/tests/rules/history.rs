@@ -3,18 +3,18 @@
 
 use crate::helper::{World, at, compile, key, short, signal};
 use proptest::prelude::*;
-use sojourn_journey::compiled::Compiled;
-use sojourn_journey::customer::Customer;
-use sojourn_journey::decide::{Command, CommandKind, Input, Moment, decide};
-use sojourn_journey::enter::enter;
-use sojourn_journey::event::Event;
-use sojourn_journey::evolve::evolve;
-use sojourn_journey::execution::Execution;
+use sojourn_journey::customers::customer::Customer;
+use sojourn_journey::customers::plan::{Catalog, JourneyState, PlanPart, plan};
+use sojourn_journey::data::time::Time;
+use sojourn_journey::executions::decide::{Command, CommandKind, Input, Moment, decide};
+use sojourn_journey::executions::enter::enter;
+use sojourn_journey::executions::event::Event;
+use sojourn_journey::executions::evolve::evolve;
+use sojourn_journey::executions::execution::Execution;
+use sojourn_journey::executions::owed::{next_replay, next_timer, owes_release};
+use sojourn_journey::language::compiled::Compiled;
 use sojourn_journey::limits;
-use sojourn_journey::owed::{next_replay, next_timer, owes_release};
-use sojourn_journey::plan::{Catalog, JourneyState, PlanPart, plan};
-use sojourn_journey::tally::Tally;
-use sojourn_journey::time::Time;
+use sojourn_journey::reports::tally::Tally;
 use std::sync::Arc;
 
 /// Drives one customer through one journey, as a server does. Its clock stays in the present while
@@ -115,7 +115,7 @@ impl Owner {
         self.now = until;
     }
 
-    fn fire(&mut self, timer: &sojourn_journey::execution::Timer, moment: Moment) {
+    fn fire(&mut self, timer: &sojourn_journey::executions::execution::Timer, moment: Moment) {
         let input = Input::Timer { visit: timer.visit, place: &timer.place, round: timer.round };
         self.decide(self.last().run, input, moment);
     }

@@ -1,13 +1,14 @@
 //! The trigger `idle`. Holds, merges, migrations and imports are in `tests/interactions/idle.test.yaml`.
 
 use crate::helper::{World, at, check, compile, key, problems, signal};
-use sojourn_journey::activity::{FILTERED_TIMES, Occurrences};
-use sojourn_journey::decide::{Gate, Input, Moment, decide_and_evolve, repair_time};
+use sojourn_journey::customers::activity::{FILTERED_TIMES, Occurrences};
+use sojourn_journey::data::time::Time;
+use sojourn_journey::executions::decide::{Gate, Input, Moment, decide_and_evolve, repair_time};
+use sojourn_journey::executions::receipt::fate;
 use sojourn_journey::feature::Feature;
+use sojourn_journey::language::graph;
 use sojourn_journey::limits::WAITING_SIGNALS;
-use sojourn_journey::receipt::fate;
-use sojourn_journey::time::Time;
-use sojourn_journey::{conformance, graph};
+use sojourn_journey::reports::conformance;
 
 const IDLE: &str = "{ to: end, idle: a.login, for: 14d }";
 
@@ -229,7 +230,7 @@ fn repairing_time_counts_a_signal_from_the_future_as_of_now() {
     let (_, repaired) = repair(world.execution()).expect("a repair");
     assert_eq!(repaired.timers[0].due, at("61d"));
     assert_eq!(repair(&repaired), None);
-    let why = sojourn_journey::why::why(&compiled, &repaired, customer, at("1d"));
+    let why = sojourn_journey::executions::why::why(&compiled, &repaired, customer, at("1d"));
     let text = &why.ways[0].text;
     assert!(text.ends_with(&format!("last active at {}", at("1d"))), "{text}");
 }

@@ -1,9 +1,9 @@
 //! Incidents end when their cause goes away, or when they are cleared manually.
 
 use crate::helper::{World, compile, key, signal};
-use sojourn_journey::decide::{Input, Moment, decide};
-use sojourn_journey::evolve::evolve;
-use sojourn_journey::execution::Execution;
+use sojourn_journey::executions::decide::{Input, Moment, decide};
+use sojourn_journey::executions::evolve::evolve;
+use sojourn_journey::executions::execution::Execution;
 
 const ADULT: &str = r#"
 journey: j

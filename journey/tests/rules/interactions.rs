@@ -1,7 +1,7 @@
 //! Runs the journey tests in `tests/interactions`, which cover interactions between features.
 
 use crate::helper::compile;
-use sojourn_journey::testfile;
+use sojourn_journey::testing::testfile;
 use std::fs;
 use std::path::Path;
 

@@ -1,12 +1,12 @@
 //! Identity settings, conflicts, and what merging and unlinking do to a customer record.
 
-use sojourn_journey::contact::consent::unsubscribed_at;
-use sojourn_journey::customer::{Attribute, Customer, CustomerChange};
+use sojourn_journey::customers::contact::consent::unsubscribed_at;
+use sojourn_journey::customers::customer::{Attribute, Customer, CustomerChange};
+use sojourn_journey::data::signal::{Identifier, Signal};
+use sojourn_journey::data::time::Time;
+use sojourn_journey::data::value::Value;
 use sojourn_journey::feature::NEWEST_LEVEL;
 use sojourn_journey::linking::{Link, LinkCause, Settings};
-use sojourn_journey::signal::{Identifier, Signal};
-use sojourn_journey::time::Time;
-use sojourn_journey::value::Value;
 
 fn id(text: &str) -> Identifier {
     let (name, value) = text.split_once('=').expect("NAME=VALUE");

@@ -7,10 +7,10 @@ mod links;
 mod random;
 
 use crate::helper::{key, map, signal};
-use sojourn_journey::customer::{Attribute, Customer};
-use sojourn_journey::expr::{Base, Miss, Scope};
-use sojourn_journey::template::{Syntax, Template};
-use sojourn_journey::time::Time;
+use sojourn_journey::customers::customer::{Attribute, Customer};
+use sojourn_journey::data::time::Time;
+use sojourn_journey::language::expr::{Base, Miss, Scope};
+use sojourn_journey::language::template::{Syntax, Template};
 
 const ANN: &str = r#"{"name":"Ann Lee","plan":"free","none":null,"no":false,"n":3,"whole":5.0,"first-name":"Ann","query":"a+&b=1",
     "tags":["b","a"],"shirt":{"colour":"red"},"typed":"<i>a & b</i>","note":"x\n<y>","script":"javascript:go()",

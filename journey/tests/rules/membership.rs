@@ -4,14 +4,14 @@ mod history;
 mod merges;
 
 use crate::helper::{START, World, at, compile, key, signal};
-use sojourn_journey::activity::Collector;
-use sojourn_journey::audience::{
+use sojourn_journey::customers::activity::Collector;
+use sojourn_journey::customers::audience::{
     Audience, Audiences, Cause, DateEntries, Key, Saved, Verdict, notice_of,
 };
-use sojourn_journey::customer::Customer;
+use sojourn_journey::customers::customer::Customer;
+use sojourn_journey::data::signal::{IMPORT_SOURCE, IMPORTED, Identifier, Signal};
+use sojourn_journey::data::time::{Span, Time};
 use sojourn_journey::linking::Settings;
-use sojourn_journey::signal::{IMPORT_SOURCE, IMPORTED, Identifier, Signal};
-use sojourn_journey::time::{Span, Time};
 use std::sync::Arc;
 
 const JOURNEY: &str = "

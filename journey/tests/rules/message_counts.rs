@@ -1,11 +1,11 @@
 //! Message counts, and the agreement of replicas on transition counts.
 
 use crate::helper::{World, key};
-use sojourn_journey::event::Event;
-use sojourn_journey::evolve::evolve;
-use sojourn_journey::execution::Execution;
-use sojourn_journey::identifier::Origin;
-use sojourn_journey::tally::Tally;
+use sojourn_journey::data::identifier::Origin;
+use sojourn_journey::executions::event::Event;
+use sojourn_journey::executions::evolve::evolve;
+use sojourn_journey::executions::execution::Execution;
+use sojourn_journey::reports::tally::Tally;
 
 const JOURNEY: &str = "
 journey: j

@@ -1,8 +1,8 @@
 //! Tests which pending messages are withdrawn when an execution ends.
 
 use crate::helper::{World, compile};
-use sojourn_journey::contact::message::{Standing, action_at, standing};
-use sojourn_journey::plan::JourneyState;
+use sojourn_journey::customers::contact::message::{Standing, action_at, standing};
+use sojourn_journey::customers::plan::JourneyState;
 
 const CART: &str = r#"
 journey: cart

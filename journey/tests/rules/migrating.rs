@@ -1,18 +1,20 @@
 //! A fixture for migration tests, which drives a single execution.
 
 use crate::helper::{START, at, compile, key, short, signal};
-use sojourn_journey::compiled::Compiled;
-use sojourn_journey::customer::Customer;
-use sojourn_journey::decide::{Command, CommandKind, Input, Moment, decide, migrate};
-use sojourn_journey::enter::enter;
-use sojourn_journey::event::{Event, EventKind};
-use sojourn_journey::evolve::evolve;
-use sojourn_journey::execution::Execution;
-use sojourn_journey::migration::{Backfill, Filled, Migration, Preview, Versions, preview};
-use sojourn_journey::owed::{next_timer, owes_release};
-use sojourn_journey::signal::Signal;
-use sojourn_journey::tally::Tally;
-use sojourn_journey::time::Time;
+use sojourn_journey::customers::customer::Customer;
+use sojourn_journey::data::signal::Signal;
+use sojourn_journey::data::time::Time;
+use sojourn_journey::executions::decide::{Command, CommandKind, Input, Moment, decide, migrate};
+use sojourn_journey::executions::enter::enter;
+use sojourn_journey::executions::event::{Event, EventKind};
+use sojourn_journey::executions::evolve::evolve;
+use sojourn_journey::executions::execution::Execution;
+use sojourn_journey::executions::migration::{
+    Backfill, Filled, Migration, Preview, Versions, preview,
+};
+use sojourn_journey::executions::owed::{next_timer, owes_release};
+use sojourn_journey::language::compiled::Compiled;
+use sojourn_journey::reports::tally::Tally;
 use std::sync::Arc;
 
 /// A journey whose stage `one` has these keys. `head` is added to the journey's own keys.

@@ -2,10 +2,10 @@
 
 use crate::helper::at;
 use crate::migrating::{Run, journey};
-use sojourn_journey::execution::Status;
-use sojourn_journey::migration::TimerFate;
-use sojourn_journey::reminder::outdated;
-use sojourn_journey::value::Value;
+use sojourn_journey::data::value::Value;
+use sojourn_journey::executions::execution::Status;
+use sojourn_journey::executions::migration::TimerFate;
+use sojourn_journey::executions::reminder::outdated;
 
 const STAY: &str = "transitions: [{ to: won, on: a.b.won }]";
 const DATE: &str = r#"{"date":"2026-01-15T08:00:00Z"}"#;

@@ -2,8 +2,8 @@
 
 use crate::migrating::{Run, journey};
 use proptest::prelude::*;
-use sojourn_journey::event::EventKind;
-use sojourn_journey::execution::Execution;
+use sojourn_journey::executions::event::EventKind;
+use sojourn_journey::executions::execution::Execution;
 
 const HEAD: &str = "deadline: { after: 40d, move: two }";
 const TRANSITIONS: [&str; 6] = [

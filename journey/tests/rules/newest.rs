@@ -2,8 +2,8 @@
 
 use crate::helper::{World, check, signal};
 use proptest::prelude::*;
-use sojourn_journey::time::Time;
-use sojourn_journey::value::Value;
+use sojourn_journey::data::time::Time;
+use sojourn_journey::data::value::Value;
 
 const DESK: &str = r#"
 journey: j

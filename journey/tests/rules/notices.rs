@@ -1,20 +1,20 @@
 //! `joins`, `leaves`, `in_audience` and `per_day` in journeys. The clock starts on 5 January 2026 at 08:00 UTC.
 
 use crate::helper::{World, at, check, compile, problems};
-use sojourn_journey::audience::{Audience, Audiences, DateEntries, Saved};
-use sojourn_journey::changes::changes;
-use sojourn_journey::compile::{Journey, Known};
-use sojourn_journey::compiled::Compiled;
-use sojourn_journey::conformance::order;
-use sojourn_journey::contact::ContactPolicy;
-use sojourn_journey::contact::message::Standing;
-use sojourn_journey::contact::screen::Screen;
-use sojourn_journey::customer::Customer;
+use sojourn_journey::customers::audience::{Audience, Audiences, DateEntries, Saved};
+use sojourn_journey::customers::contact::ContactPolicy;
+use sojourn_journey::customers::contact::message::Standing;
+use sojourn_journey::customers::contact::screen::Screen;
+use sojourn_journey::customers::customer::Customer;
+use sojourn_journey::customers::plan::{Catalog, JourneyState};
+use sojourn_journey::data::signal::Identifier;
 use sojourn_journey::feature::Feature;
-use sojourn_journey::graph::mermaid;
-use sojourn_journey::plan::{Catalog, JourneyState};
-use sojourn_journey::seen::{Fields, Seen};
-use sojourn_journey::signal::Identifier;
+use sojourn_journey::language::changes::changes;
+use sojourn_journey::language::compile::{Journey, Known};
+use sojourn_journey::language::compiled::Compiled;
+use sojourn_journey::language::graph::mermaid;
+use sojourn_journey::language::seen::{Fields, Seen};
+use sojourn_journey::reports::conformance::order;
 use std::sync::Arc;
 
 const PRO: &str = "{ audience: pro, when: customer.plan == 'pro' }";

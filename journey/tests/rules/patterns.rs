@@ -1,7 +1,7 @@
 //! Transitions that wait for several signals: `all` and `sequence`.
 
 use crate::helper::{Step, check};
-use sojourn_journey::why::Waiting;
+use sojourn_journey::executions::why::Waiting;
 
 const PATTERNS: &str = r#"
 journey: patterns

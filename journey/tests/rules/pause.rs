@@ -4,10 +4,10 @@ use crate::helper::{World, at, compile, key, signal};
 use crate::late_entries::CART;
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
-use sojourn_journey::audience::Audience;
-use sojourn_journey::contact::ContactPolicy;
+use sojourn_journey::customers::audience::Audience;
+use sojourn_journey::customers::contact::ContactPolicy;
+use sojourn_journey::data::signal::Identifier;
 use sojourn_journey::linking::Settings;
-use sojourn_journey::signal::Identifier;
 use std::sync::Arc;
 
 /// Pauses the journey, and runs the steps a minute apart.

@@ -2,11 +2,11 @@
 
 use crate::helper::{World, compile, key};
 use proptest::prelude::*;
-use sojourn_journey::decide::{AttemptResult, Input, Moment, decide};
-use sojourn_journey::evolve::evolve;
-use sojourn_journey::execution::Execution;
-use sojourn_journey::owed::{Effect, next_due, owed};
-use sojourn_journey::simulate::Key;
+use sojourn_journey::executions::decide::{AttemptResult, Input, Moment, decide};
+use sojourn_journey::executions::evolve::evolve;
+use sojourn_journey::executions::execution::Execution;
+use sojourn_journey::executions::owed::{Effect, next_due, owed};
+use sojourn_journey::testing::simulate::Key;
 use std::collections::BTreeSet;
 
 const EVERYTHING: &str = r#"
@@ -145,7 +145,7 @@ proptest! {
     /// The pending effects tracked event by event match those derived from the state.
     #[test]
     fn effects_tracked_from_events_match_the_state(steps in steps()) {
-        use sojourn_journey::event::{ActionOutcome, EventKind};
+        use sojourn_journey::executions::event::{ActionOutcome, EventKind};
         let world = run(&steps);
         for state in world.simulation.executions() {
             let key = Key::of(state);

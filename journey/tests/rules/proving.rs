@@ -1,10 +1,10 @@
 //! Trials and diffs, which let authors check a journey before publishing it.
 
 use crate::helper::compile;
-use sojourn_journey::changes::{ChangeKind, changes, ways};
-use sojourn_journey::compiled::Compiled;
-use sojourn_journey::testfile::{self, NextSignal, Trial, try_out_checked};
-use sojourn_journey::value::Value;
+use sojourn_journey::data::value::Value;
+use sojourn_journey::language::changes::{ChangeKind, changes, ways};
+use sojourn_journey::language::compiled::Compiled;
+use sojourn_journey::testing::testfile::{self, NextSignal, Trial, try_out_checked};
 use std::sync::Arc;
 
 const COLOUR: &str = include_str!("../../../examples/colour/journey.yaml");

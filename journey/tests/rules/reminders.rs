@@ -2,10 +2,10 @@
 
 use crate::helper::{World, at, check, compile, key, problems};
 use crate::history::Owner;
-use sojourn_journey::changes::changes;
-use sojourn_journey::contact::message::{Standing, standing};
-use sojourn_journey::plan::JourneyState;
-use sojourn_journey::reminder::outdated;
+use sojourn_journey::customers::contact::message::{Standing, standing};
+use sojourn_journey::customers::plan::JourneyState;
+use sojourn_journey::executions::reminder::outdated;
+use sojourn_journey::language::changes::changes;
 
 fn journey(remind: &str) -> String {
     format!(

@@ -1,11 +1,11 @@
 //! Repairs executions and customer records that were written while the clock was 30 days ahead.
 
 use crate::helper::{World, at, key, signal};
-use sojourn_journey::contact::consent::unsubscribed_at;
-use sojourn_journey::customer::{Customer, CustomerChange};
-use sojourn_journey::decide::{Input, Moment, decide_and_evolve, repair_time};
-use sojourn_journey::evolve::evolve;
-use sojourn_journey::execution::Execution;
+use sojourn_journey::customers::contact::consent::unsubscribed_at;
+use sojourn_journey::customers::customer::{Customer, CustomerChange};
+use sojourn_journey::executions::decide::{Input, Moment, decide_and_evolve, repair_time};
+use sojourn_journey::executions::evolve::evolve;
+use sojourn_journey::executions::execution::Execution;
 
 const JOURNEY: &str = "journey: j
 entry: [{ on: a.start }]

@@ -2,7 +2,7 @@
 
 use crate::helper::{World, check, signal};
 use crate::time::stage;
-use sojourn_journey::time::Time;
+use sojourn_journey::data::time::Time;
 
 #[test]
 fn a_repeat_fires_on_schedule_up_to_its_limit() {

@@ -2,7 +2,7 @@
 
 use crate::helper::{World, check};
 use crate::time::stage;
-use sojourn_journey::why::Waiting;
+use sojourn_journey::executions::why::Waiting;
 
 #[test]
 fn a_fired_trigger_waits_only_for_its_condition() {
@@ -106,10 +106,10 @@ fn why_says_that_a_number_came_as_a_text() {
 #[test]
 fn a_missed_transition_is_taken_on_the_next_signal() {
     use crate::helper::{at, compile, signal};
-    use sojourn_journey::decide::{Input, Moment, decide};
-    use sojourn_journey::execution::{Fact, Timer, TimerKind};
-    use sojourn_journey::time::Time;
-    use sojourn_journey::value::Value;
+    use sojourn_journey::data::time::Time;
+    use sojourn_journey::data::value::Value;
+    use sojourn_journey::executions::decide::{Input, Moment, decide};
+    use sojourn_journey::executions::execution::{Fact, Timer, TimerKind};
     for trigger in ["all: [a.p, a.q]", "sequence: [a.p, a.q]", "after: 1d"] {
         let journey = stage(&format!(
             "    stalled_after: 9d\n    transitions: [{{ to: end, {trigger}, when: Crm.Check.ok }}]"
@@ -132,7 +132,7 @@ fn a_missed_transition_is_taken_on_the_next_signal() {
         for (input, when) in [(Input::Signal(&next), "3d"), (timer, "9d")] {
             let events = decide(&compiled, &stored, customer, input, Moment::now(at(when)));
             let moved = events.iter().flatten().any(|e| {
-                matches!(&e.what, sojourn_journey::event::EventKind::Moved { to, .. } if to == "end")
+                matches!(&e.what, sojourn_journey::executions::event::EventKind::Moved { to, .. } if to == "end")
             });
             assert!(moved, "{trigger}: {events:?}");
         }

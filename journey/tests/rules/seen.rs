@@ -1,7 +1,7 @@
 //! Lint against the signal catalogue.
 
-use sojourn_journey::compile::{Journey, Known};
-use sojourn_journey::seen::{Fields, Seen};
+use sojourn_journey::language::compile::{Journey, Known};
+use sojourn_journey::language::seen::{Fields, Seen};
 
 const CART: &str = r#"
 journey: cart

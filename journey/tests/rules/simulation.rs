@@ -1,16 +1,16 @@
 //! Tests of the simulator, tallies, `why`, customer attributes, identifiers and signal validation.
 
 use crate::helper::{START, World, after, at, compile, key, signal};
-use sojourn_journey::customer::Customer;
-use sojourn_journey::execution::Status;
-use sojourn_journey::expr::Holds;
-use sojourn_journey::identifier::{ExecutionId, customer_hash, slot_hash};
+use sojourn_journey::customers::customer::Customer;
+use sojourn_journey::data::identifier::{ExecutionId, customer_hash, slot_hash};
+use sojourn_journey::data::signal::Identifier;
+use sojourn_journey::data::time::Time;
+use sojourn_journey::executions::execution::Status;
+use sojourn_journey::executions::why::{Waiting, why};
+use sojourn_journey::language::expr::Holds;
 use sojourn_journey::limits;
-use sojourn_journey::signal::Identifier;
-use sojourn_journey::simulate::Simulation;
-use sojourn_journey::tally::{Durations, Tally};
-use sojourn_journey::time::Time;
-use sojourn_journey::why::{Waiting, why};
+use sojourn_journey::reports::tally::{Durations, Tally};
+use sojourn_journey::testing::simulate::Simulation;
 use std::cell::RefCell;
 use std::rc::Rc;
 
@@ -82,7 +82,9 @@ fn timers_fire_in_order_of_due_time_then_execution() {
     let ended: Vec<String> = world
         .events()
         .iter()
-        .filter(|(_, e)| matches!(e.what, sojourn_journey::event::EventKind::Ended { .. }))
+        .filter(|(_, e)| {
+            matches!(e.what, sojourn_journey::executions::event::EventKind::Ended { .. })
+        })
         .map(|(k, e)| format!("{} {}", k.customer.value, e.at))
         .collect();
     let two = at("2d");
@@ -256,7 +258,7 @@ fn identifiers_have_one_written_form_and_a_hash() {
 fn a_signal_is_checked_field_by_field() {
     let good = signal("a.b", "s", at("0s"));
     assert_eq!(good.check(), Ok(()));
-    let fields = |change: &dyn Fn(&mut sojourn_journey::signal::Signal)| {
+    let fields = |change: &dyn Fn(&mut sojourn_journey::data::signal::Signal)| {
         let mut signal = good.clone();
         change(&mut signal);
         signal

@@ -1,17 +1,17 @@
 //! Split stages: group assignment, sticky groups, counting and compile errors.
 
 use crate::helper::{at, compile, problems, signal};
-use sojourn_journey::changes::changes;
-use sojourn_journey::customer::Customer;
-use sojourn_journey::decide::Moment;
-use sojourn_journey::draw::{draw, is_in_share};
-use sojourn_journey::enter::enter;
-use sojourn_journey::event::EventKind;
-use sojourn_journey::execution::Execution;
+use sojourn_journey::customers::customer::Customer;
+use sojourn_journey::data::draw::{draw, is_in_share};
+use sojourn_journey::data::signal::Identifier;
+use sojourn_journey::executions::decide::Moment;
+use sojourn_journey::executions::enter::enter;
+use sojourn_journey::executions::event::EventKind;
+use sojourn_journey::executions::execution::Execution;
 use sojourn_journey::feature::Feature;
-use sojourn_journey::graph::mermaid;
-use sojourn_journey::signal::Identifier;
-use sojourn_journey::testfile;
+use sojourn_journey::language::changes::changes;
+use sojourn_journey::language::graph::mermaid;
+use sojourn_journey::testing::testfile;
 
 fn journey(groups: &str) -> String {
     format!(

@@ -2,9 +2,9 @@
 
 use crate::helper::{check, compile, problems};
 use crate::history::Owner;
-use sojourn_journey::changes::changes;
 use sojourn_journey::feature::Feature;
-use sojourn_journey::graph::mermaid;
+use sojourn_journey::language::changes::changes;
+use sojourn_journey::language::graph::mermaid;
 
 fn journey(transitions: &str) -> String {
     format!(

@@ -3,9 +3,9 @@
 
 use crate::helper::World;
 use crate::time::stage;
-use sojourn_journey::notes::NoteKey;
-use sojourn_journey::place::{Item, Part, Place};
-use sojourn_journey::reason::{Reason, is_not_linked};
+use sojourn_journey::data::reason::{Reason, is_not_linked};
+use sojourn_journey::executions::notes::NoteKey;
+use sojourn_journey::language::place::{Item, Part, Place};
 
 #[test]
 fn places_are_read_and_printed_as_released() {

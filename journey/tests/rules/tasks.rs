@@ -1,10 +1,10 @@
 //! Task outcomes and notes, and tasks that are still open when the customer leaves the stage.
 
 use crate::helper::{World, at, compile, key, problems};
-use sojourn_journey::decide::{CommandKind, Moment};
-use sojourn_journey::task::{Task, preview};
-use sojourn_journey::testfile;
-use sojourn_journey::value::Value;
+use sojourn_journey::data::value::Value;
+use sojourn_journey::executions::decide::{CommandKind, Moment};
+use sojourn_journey::executions::task::{Task, preview};
+use sojourn_journey::testing::testfile;
 
 fn journey(keys: &str) -> String {
     format!(

@@ -2,7 +2,7 @@
 
 use crate::helper::compile;
 use crate::simulation::TWO;
-use sojourn_journey::testfile;
+use sojourn_journey::testing::testfile;
 
 const TEST_FILE: &str = r#"
 tests:

@@ -1,7 +1,7 @@
 //! Timers in virtual time: absence, delays, stalled, deadlines, the goal.
 
 use crate::helper::{World, at, check};
-use sojourn_journey::reading;
+use sojourn_journey::data::reading;
 
 const HEAD: &str = "journey: j\nentry: [{ on: a.start }]\n";
 

@@ -72,8 +72,9 @@ fn the_test_files_of_the_examples_pass() {
         ),
     ];
     for (journey, tests) in examples {
-        let report = sojourn_journey::testfile::run(tests, &crate::helper::compile(journey))
-            .unwrap_or_else(|problem| panic!("no test file: {problem}"));
+        let report =
+            sojourn_journey::testing::testfile::run(tests, &crate::helper::compile(journey))
+                .unwrap_or_else(|problem| panic!("no test file: {problem}"));
         let failures: Vec<String> = report
             .tests
             .iter()

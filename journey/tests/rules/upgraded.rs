@@ -2,15 +2,15 @@
 //! no state. The upgrade finishes a day after the clock starts.
 
 use crate::helper::{at, key, map, signal};
-use sojourn_journey::activity::Collector;
-use sojourn_journey::audience::{Audience, Audiences, DateEntries, Key, Saved};
-use sojourn_journey::compile::{Journey, Known};
-use sojourn_journey::compiled::Compiled;
-use sojourn_journey::customer::{Attribute, Customer};
-use sojourn_journey::decide::{Input, Moment, decide_and_evolve};
-use sojourn_journey::enter::enter;
-use sojourn_journey::execution::Execution;
-use sojourn_journey::reading::Rules::{self, Current, Earlier};
+use sojourn_journey::customers::activity::Collector;
+use sojourn_journey::customers::audience::{Audience, Audiences, DateEntries, Key, Saved};
+use sojourn_journey::customers::customer::{Attribute, Customer};
+use sojourn_journey::data::reading::Rules::{self, Current, Earlier};
+use sojourn_journey::executions::decide::{Input, Moment, decide_and_evolve};
+use sojourn_journey::executions::enter::enter;
+use sojourn_journey::executions::execution::Execution;
+use sojourn_journey::language::compile::{Journey, Known};
+use sojourn_journey::language::compiled::Compiled;
 use std::sync::Arc;
 
 fn journey(text: &str, rules: Rules) -> Compiled {

@@ -1,8 +1,8 @@
 //! Warnings about branches, past dates, shared `await` names and what a migration loses.
 
 use crate::helper::{at, compile};
-use sojourn_journey::compile::{Journey, Known};
-use sojourn_journey::migration::{Migration, Versions, losses};
+use sojourn_journey::executions::migration::{Migration, Versions, losses};
+use sojourn_journey::language::compile::{Journey, Known};
 
 /// A journey whose first stage has these keys.
 fn journey(stage: &str) -> String {

@@ -1,8 +1,8 @@
 //! The values that `why` shows beside each condition.
 
 use crate::helper::{World, check};
-use sojourn_journey::expr::{Holds, Observed};
-use sojourn_journey::why::Explanation;
+use sojourn_journey::executions::why::Explanation;
+use sojourn_journey::language::expr::{Holds, Observed};
 
 /// Observes a condition for one customer. A second part that is never true keeps the execution in its stage.
 fn observed(condition: &str) -> Observed {

@@ -266,8 +266,8 @@ impl Work {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use sojourn_journey::customer::Customer;
-    use sojourn_journey::signal::Identifier;
+    use sojourn_journey::customers::customer::Customer;
+    use sojourn_journey::data::signal::Identifier;
 
     #[test]
     fn a_part_is_complete_without_waiting_for_the_others() {

@@ -1,6 +1,6 @@
 //! Finds positions in a definition's text, for the problems that only the server can detect.
 
-use sojourn_journey::document::{self, NodeKind};
+use sojourn_journey::language::document::{self, NodeKind};
 
 /// The line and column of a top-level key's value or, if that is a list, of its item at `index`. Falls back to the start.
 pub(crate) fn of(text: &str, key: &str, index: usize) -> (u32, u32) {

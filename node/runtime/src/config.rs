@@ -15,7 +15,7 @@ use figment::Figment;
 use figment::providers::{Env, Format, Serialized};
 use serde::{Deserialize, Serialize};
 use sojourn_engine::actions::email::{Relay, RelayConfig, is_host_name};
-use sojourn_journey::time::Span;
+use sojourn_journey::data::time::Span;
 use std::net::SocketAddr;
 use std::num::NonZeroU32;
 use std::path::{Path, PathBuf};
@@ -97,7 +97,7 @@ impl Retention {
     /// As [`Config::load`].
     pub fn ended(&self) -> Result<Option<Span>, String> {
         let read = |text: &String| {
-            sojourn_journey::wait::exact(text)
+            sojourn_journey::language::wait::exact(text)
                 .map_err(|why| format!("retention.ended is {text:?}: {why}"))
         };
         self.ended.as_ref().map(read).transpose()

@@ -3,7 +3,7 @@
 use crate::errors;
 use crate::membership::ClusterContext;
 use sojourn_engine::convert::value::identifier_from;
-use sojourn_journey::signal::Identifier;
+use sojourn_journey::data::signal::Identifier;
 use sojourn_proto::v1;
 use tonic::Status;
 

@@ -1,8 +1,8 @@
 //! The examples, and the journeys of the documents, do what they say.
 
 use crate::{files, read, root};
-use sojourn_journey::compile::{Checked, Journey, Known};
-use sojourn_journey::testfile;
+use sojourn_journey::language::compile::{Checked, Journey, Known};
+use sojourn_journey::testing::testfile;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 

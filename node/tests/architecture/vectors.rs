@@ -1,8 +1,8 @@
 //! Customer hashes must never change. The vectors in `proto/vectors` come from an independent implementation.
 
 use serde::Deserialize;
-use sojourn_journey::identifier::customer_hash;
-use sojourn_journey::signal::Identifier;
+use sojourn_journey::data::identifier::customer_hash;
+use sojourn_journey::data::signal::Identifier;
 
 #[derive(Deserialize)]
 struct File {

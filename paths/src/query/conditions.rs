@@ -4,7 +4,7 @@ use super::one_or_many;
 use crate::property::Property;
 use serde::{Deserialize, Deserializer, de::Error as _};
 use serde_json::Value;
-use sojourn_journey::reading;
+use sojourn_journey::data::reading;
 use std::collections::BTreeSet;
 
 /// The most conditions in one `where`, and the most ranges in one condition.

@@ -11,7 +11,7 @@ use crate::filter;
 use crate::log::{Case, SHARED_SIGNAL};
 use crate::property::Property;
 use crate::query::{Counting, Counts};
-use sojourn_journey::reading;
+use sojourn_journey::data::reading;
 use std::collections::{HashMap, HashSet};
 
 /// Larger numbers are not summed, so that sums cannot overflow.

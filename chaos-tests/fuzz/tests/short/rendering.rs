@@ -3,7 +3,7 @@
 use rand::rngs::SmallRng;
 use rand::{RngExt, SeedableRng};
 use sojourn_fuzz::render_email;
-use sojourn_journey::template::Syntax;
+use sojourn_journey::language::template::Syntax;
 use std::process::Command;
 
 /// The memory limit. It also covers reserved memory, including 64 MiB for the parser's stack.

@@ -5,9 +5,9 @@
 //! between joining and leaving, and be processed once. Only notices and dates may start executions, and notices must respect
 //! `per_day`.
 
-use sojourn_journey::audience::{Key, notice_of};
-use sojourn_journey::customer::Customer;
-use sojourn_journey::time::{Span, Time};
+use sojourn_journey::customers::audience::{Key, notice_of};
+use sojourn_journey::customers::customer::Customer;
+use sojourn_journey::data::time::{Span, Time};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::ops::RangeInclusive;
@@ -393,8 +393,8 @@ fn ceilings(observed: &Observed) -> Vec<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use sojourn_journey::audience::{Cause, Membership, Record, joined};
-    use sojourn_journey::signal::Identifier;
+    use sojourn_journey::customers::audience::{Cause, Membership, Record, joined};
+    use sojourn_journey::data::signal::Identifier;
 
     const DORMANT: Definition = Definition {
         name: "dormant",

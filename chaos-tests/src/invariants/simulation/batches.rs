@@ -4,8 +4,8 @@
 use super::merges::History;
 use sojourn_engine::catalog::batches::operation;
 use sojourn_engine::shard::decision::Decision;
-use sojourn_journey::event::EventKind;
-use sojourn_journey::identifier::ExecutionId;
+use sojourn_journey::data::identifier::ExecutionId;
+use sojourn_journey::executions::event::EventKind;
 use sojourn_proto::stored::{CatalogBatch, cause::Cause};
 use sojourn_proto::v1::batch_operation::Operation;
 use sojourn_proto::v1::{BatchOutcome, BatchState};

@@ -3,12 +3,12 @@
 use sojourn_engine::linking::audit;
 use sojourn_engine::shard::customer::CustomerState;
 use sojourn_engine::shard::decision::Decision;
-use sojourn_journey::contact::consent;
-use sojourn_journey::event::{Event, EventKind};
-use sojourn_journey::execution::Status;
-use sojourn_journey::identifier::{ExecutionId, customer_hash};
-use sojourn_journey::signal::Identifier;
-use sojourn_journey::tally::Tally;
+use sojourn_journey::customers::contact::consent;
+use sojourn_journey::data::identifier::{ExecutionId, customer_hash};
+use sojourn_journey::data::signal::Identifier;
+use sojourn_journey::executions::event::{Event, EventKind};
+use sojourn_journey::executions::execution::Status;
+use sojourn_journey::reports::tally::Tally;
 use sojourn_proto::stored::cause::Cause;
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -8,7 +8,7 @@ use sojourn_cluster::{Group, GroupId, NodeId};
 use sojourn_engine::convert::signal::signal_from;
 use sojourn_engine::owner::Shard;
 use sojourn_engine::request::{ExecutionKey, Input, Reply, Responder};
-use sojourn_journey::decide::{Command, CommandKind};
+use sojourn_journey::executions::decide::{Command, CommandKind};
 use sojourn_proto::v1;
 use std::sync::Arc;
 use tokio::sync::oneshot;

@@ -24,11 +24,11 @@ use sojourn_engine::shard::decision::{Decision, DecisionPart};
 use sojourn_engine::shard::env::ShardEnv;
 use sojourn_engine::shard::machine::ShardMachine;
 use sojourn_engine::shard::read;
-use sojourn_journey::event::EventKind;
+use sojourn_journey::data::signal::Identifier;
+use sojourn_journey::data::time::Span;
+use sojourn_journey::executions::event::EventKind;
+use sojourn_journey::executions::notes::NoteKey;
 use sojourn_journey::feature::NEWEST_LEVEL;
-use sojourn_journey::notes::NoteKey;
-use sojourn_journey::signal::Identifier;
-use sojourn_journey::time::Span;
 use sojourn_proto::stored::cause::Cause;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -285,7 +285,7 @@ fn events_of(part: &DecisionPart) -> impl Iterator<Item = Event> + '_ {
             EventKind::Moved { visit, cause, .. } => ObservedEvent::Moved {
                 run,
                 visit: *visit,
-                by_hand: matches!(cause, sojourn_journey::event::Cause::Override(_)),
+                by_hand: matches!(cause, sojourn_journey::executions::event::Cause::Override(_)),
             },
             EventKind::Held { .. } => ObservedEvent::Held,
             EventKind::Resumed { .. } => ObservedEvent::Resumed,
@@ -300,7 +300,10 @@ fn events_of(part: &DecisionPart) -> impl Iterator<Item = Event> + '_ {
             EventKind::Ended { .. } => ObservedEvent::Ended { run },
             EventKind::Action(_) => ObservedEvent::Owed((run, event.number)),
             EventKind::Settled { action, outcome, .. } => {
-                let done = matches!(outcome, sojourn_journey::event::ActionOutcome::Done { .. });
+                let done = matches!(
+                    outcome,
+                    sojourn_journey::executions::event::ActionOutcome::Done { .. }
+                );
                 ObservedEvent::Settled((run, *action), done)
             }
             _ => ObservedEvent::Other,

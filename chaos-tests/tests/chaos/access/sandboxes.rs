@@ -15,7 +15,7 @@ use sojourn_client::wire::{
     TokenScope, WorkspaceSettings,
 };
 use sojourn_client::{Client, TokenLifetime};
-use sojourn_journey::action_kind::ActionKind;
+use sojourn_journey::language::action_kind::ActionKind;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};

@@ -33,7 +33,7 @@ async fn every_operation_of_every_preset_makes_the_documented_request() -> Resul
     .await?;
     let bench = Bench::start().await?;
     bench.files.write("default/url", &format!("{}/services/T0/B0/secret", api.url))?;
-    let calls = sojourn_journey::document::to_json(CALLS).context("the file is YAML")?;
+    let calls = sojourn_journey::language::document::to_json(CALLS).context("the file is YAML")?;
     let calls: Value = serde_json::from_str(&calls)?;
 
     let presets = bench.client.presets().await?;

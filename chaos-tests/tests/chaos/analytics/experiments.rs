@@ -9,8 +9,8 @@ use sojourn_chaos_tests::cluster::Cluster;
 use sojourn_chaos_tests::process::{Server, Setup};
 use sojourn_client::wire::ExperimentPeriod;
 use sojourn_client::{Client, Fate, Signal};
-use sojourn_journey::draw::{draw, is_in_share};
-use sojourn_journey::signal::Identifier;
+use sojourn_journey::data::draw::{draw, is_in_share};
+use sojourn_journey::data::signal::Identifier;
 use std::ops::Range;
 
 fn trial(control: u32) -> String {

@@ -126,7 +126,7 @@ async fn only_level_9_refuses_the_tags_of_a_relay() -> Result<()> {
 #[test]
 fn a_link_is_reported_only_if_markdown_alters_its_relay_tag() -> Result<()> {
     use sojourn_engine::actions::email::template::Source;
-    use sojourn_journey::template::Syntax;
+    use sojourn_journey::language::template::Syntax;
     for (tag, survives) in [
         ("%unsubscribe_url%", true),
         ("<%asm_group_unsubscribe_raw_url%>", false),

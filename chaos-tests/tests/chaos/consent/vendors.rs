@@ -36,7 +36,7 @@ pub struct VendorOptOut {
 
 /// A section of `vendor_events.yaml`.
 pub fn section(name: &str) -> Result<serde_json::Map<String, Value>> {
-    let json = sojourn_journey::document::to_json(include_str!("vendor_events.yaml"));
+    let json = sojourn_journey::language::document::to_json(include_str!("vendor_events.yaml"));
     let all: Value = serde_json::from_str(&json.context("the file is not YAML")?)?;
     all[name].as_object().cloned().context("no such section")
 }

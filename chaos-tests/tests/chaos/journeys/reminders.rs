@@ -11,7 +11,7 @@ use sojourn_chaos_tests::wait::until;
 use sojourn_client::wire::event::What;
 use sojourn_client::wire::{Endpoint, Execution, TimerKind};
 use sojourn_client::{Client, Fate};
-use sojourn_journey::time::Time;
+use sojourn_journey::data::time::Time;
 use std::time::Duration;
 
 const SECOND: i64 = 1_000_000;

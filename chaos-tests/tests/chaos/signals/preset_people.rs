@@ -19,7 +19,9 @@ const IDS: &str =
 const ORDERS: [[usize; 3]; 6] = [[0, 1, 2], [2, 1, 0], [0, 2, 1], [1, 0, 2], [1, 2, 0], [2, 0, 1]];
 
 fn yaml(text: &str) -> Result<Value> {
-    Ok(serde_json::from_str(&sojourn_journey::document::to_json(text).context("not YAML")?)?)
+    Ok(serde_json::from_str(
+        &sojourn_journey::language::document::to_json(text).context("not YAML")?,
+    )?)
 }
 
 fn list(value: &Value) -> &[Value] {

@@ -166,7 +166,8 @@ async fn every_event_reaches_its_customer_in_either_order() -> Result<()> {
     let Some(signer) = python("vendors.py") else {
         return Ok(());
     };
-    let sequences = sojourn_journey::document::to_json(include_str!("preset_sequences.yaml"));
+    let sequences =
+        sojourn_journey::language::document::to_json(include_str!("preset_sequences.yaml"));
     let sequences: Map<String, Value> = serde_json::from_str(&sequences.context("not YAML")?)?;
     let all = |key: &'static str| sequences.values().flat_map(move |s| list(&s[key])).map(text);
     let types: BTreeSet<&str> = all("signals").filter_map(|s| s.split(' ').next()).collect();

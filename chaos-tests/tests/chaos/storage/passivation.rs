@@ -7,7 +7,7 @@ use sojourn_chaos_tests::invariants::{stages, timeline};
 use sojourn_chaos_tests::process::{Server, Setup};
 use sojourn_cluster::ring::shard_of;
 use sojourn_engine::limits::AWAKE_CUSTOMERS;
-use sojourn_journey::identifier::customer_hash;
+use sojourn_journey::data::identifier::customer_hash;
 
 /// The shards share the limit on active customers, so with many shards a few hundred customers overflow one.
 const SHARDS: u16 = 64;
@@ -34,7 +34,8 @@ async fn a_flood_of_customers_is_passivated_and_those_who_return_stay_awake() ->
     let client = server.client()?;
     publish(&client, JOURNEY).await?;
     let is_in_first_shard = |name: &String| {
-        let key = sojourn_journey::signal::Identifier { name: "id".into(), value: name.clone() };
+        let key =
+            sojourn_journey::data::signal::Identifier { name: "id".into(), value: name.clone() };
         shard_of(customer_hash("default", &key), SHARDS).0 == 0
     };
     let keep = AWAKE_CUSTOMERS / usize::from(SHARDS);

@@ -3,7 +3,7 @@
 use crate::table::{Align, Table};
 use crate::{Output, json, show};
 use serde_json::{Value, json};
-use sojourn_journey::time::Span;
+use sojourn_journey::data::time::Span;
 use sojourn_proto::v1::{
     Alert, AlertKind, AlertNotification, AlertRecipient, AlertRule, AlertSettingsResponse,
 };

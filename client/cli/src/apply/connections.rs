@@ -5,7 +5,7 @@ use super::settings::{read_map, write_map};
 use super::yaml::{self, Fields, Parsed, Yaml};
 use super::yaml::{boolean, converted, identifiers, positive, text, texts};
 use crate::{args, show};
-use sojourn_journey::document::Node;
+use sojourn_journey::language::document::Node;
 use sojourn_proto::v1::{self, IntegrationParts};
 
 /// The prefix that makes a secret's file path refer to a stored secret instead.

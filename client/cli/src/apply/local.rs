@@ -4,7 +4,7 @@ use super::directory::{kind_of, split_name};
 use super::object::{Content, File, Key, Kind, Object, Problem, label};
 use super::yaml::{self, Parsed, error_at};
 use super::{connections, settings, stream};
-use sojourn_journey::document::{self, Node};
+use sojourn_journey::language::document::{self, Node};
 use std::collections::{BTreeMap, BTreeSet};
 
 pub(super) type Objects = BTreeMap<Key, Object>;

@@ -1,8 +1,8 @@
 //! Reads and writes the settings files: `workspace.yaml`, `identity.yaml`, `alerts.yaml`, `titles.yaml` and `views.yaml`.
 
 use super::yaml::{self, Fields, Parsed, Yaml, boolean, converted, list, positive, text, texts};
-use sojourn_journey::document::Node;
-use sojourn_journey::time::Span;
+use sojourn_journey::data::time::Span;
+use sojourn_journey::language::document::Node;
 use sojourn_proto::v1::{self, AlertKind};
 use std::collections::BTreeMap;
 

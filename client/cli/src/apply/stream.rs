@@ -1,7 +1,7 @@
 //! The files of event streams. Their keys follow the flags of `sojourn stream put`.
 
 use super::yaml::{Fields, Parsed, Yaml, boolean, positive, text, texts};
-use sojourn_journey::document::Node;
+use sojourn_journey::language::document::Node;
 use sojourn_proto::v1;
 
 pub(super) fn read(node: Node) -> Parsed<v1::EventStream> {

@@ -1,6 +1,6 @@
 //! Reads settings from YAML, with the line of each mistake, and writes them back.
 
-use sojourn_journey::document::{self, Key, Node, NodeKind};
+use sojourn_journey::language::document::{self, Key, Node, NodeKind};
 use sojourn_proto::v1;
 use std::fmt::Display;
 use std::str::FromStr;

@@ -3,7 +3,7 @@
 use super::text;
 use crate::Output;
 use crate::exit::CliError;
-use sojourn_journey::identifier::ExecutionId;
+use sojourn_journey::data::identifier::ExecutionId;
 use sojourn_proto::node_names::NodeNames;
 use sojourn_proto::v1;
 use sojourn_sdk::internal::{place, slice};
@@ -30,7 +30,7 @@ fn subject(text: &str) -> Result<Subject, String> {
             .map(Subject::Execution)
             .map_err(|why| format!("{why}, or NAME=VALUE for a customer"));
     };
-    let key = sojourn_journey::signal::Identifier::new(name, value)?;
+    let key = sojourn_journey::data::signal::Identifier::new(name, value)?;
     Ok(Subject::Customer(Identifier::new(key.name, key.value)))
 }
 

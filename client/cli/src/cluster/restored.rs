@@ -3,7 +3,7 @@
 use super::changed::{changed_json, changed_text};
 use crate::exit::CliError;
 use crate::{ActorArgs, Output, sending, show};
-use sojourn_journey::audience::LATEST_NOTICE;
+use sojourn_journey::customers::audience::LATEST_NOTICE;
 use sojourn_proto::v1;
 use sojourn_sdk::{Client, SendingScope};
 use std::collections::BTreeSet;

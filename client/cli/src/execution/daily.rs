@@ -40,7 +40,7 @@ pub(super) async fn run(
         output.value(&to_json(&all));
         return Ok(Exit::Done);
     }
-    let zone = sojourn_journey::reading::zone(&all.time_zone).map_err(CliError::no)?;
+    let zone = sojourn_journey::data::reading::zone(&all.time_zone).map_err(CliError::no)?;
     let mut columns = vec![("day", Align::Left)];
     columns.extend(MEASURES.map(|measure| (measure, Align::Right)));
     let mut table = Table::new(&columns);

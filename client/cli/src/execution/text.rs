@@ -1,7 +1,7 @@
 //! Formats executions, decisions and explanations as text.
 
 use crate::{json, show};
-use sojourn_journey::notes::NoteKey;
+use sojourn_journey::executions::notes::NoteKey;
 use sojourn_proto::v1;
 
 /// One decision: a line for its cause, then one for each event.

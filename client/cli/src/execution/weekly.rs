@@ -30,12 +30,12 @@ pub struct WeeklyArgs {
 /// The zone with this name, or the workspace's if the name is empty.
 async fn zone_of_weeks(client: &Client, name: &str) -> Result<TimeZone, CliError> {
     if !name.is_empty() {
-        return sojourn_journey::reading::zone(name).map_err(CliError::no);
+        return sojourn_journey::data::reading::zone(name).map_err(CliError::no);
     }
     // Get the workspace's time zone from a one-week count, because that needs no extra permission.
     let request = CountByWeekRequest { weeks: 1, ..Default::default() };
     let counted = client.count_by_week(request).await.map_err(CliError::reading)?;
-    sojourn_journey::reading::zone(&counted.time_zone).map_err(CliError::no)
+    sojourn_journey::data::reading::zone(&counted.time_zone).map_err(CliError::no)
 }
 
 pub(super) async fn run(
@@ -67,7 +67,7 @@ pub(super) async fn run(
         }));
         return Ok(Exit::Done);
     }
-    let zone = sojourn_journey::reading::zone(&all.time_zone).map_err(CliError::no)?;
+    let zone = sojourn_journey::data::reading::zone(&all.time_zone).map_err(CliError::no)?;
     let mut table = Table::new(&[
         ("week of", Align::Left),
         ("entered", Align::Right),

@@ -2,7 +2,7 @@
 
 use crate::exit::CliError;
 use sojourn_formats::{People, ReadSettings};
-use sojourn_journey::signal::Identifier;
+use sojourn_journey::data::signal::Identifier;
 use sojourn_sdk::internal::identity_settings;
 use sojourn_sdk::{Client, Signal};
 use std::path::PathBuf;

@@ -3,9 +3,9 @@
 use crate::exit::CliError;
 use crate::{Output, show};
 use jiff::{SignedDuration, Timestamp};
-use sojourn_journey::action_kind::{ActionKind, Destination};
-use sojourn_journey::compile::Journey;
-use sojourn_journey::compiled::Compiled;
+use sojourn_journey::language::action_kind::{ActionKind, Destination};
+use sojourn_journey::language::compile::Journey;
+use sojourn_journey::language::compiled::Compiled;
 use sojourn_proto::v1;
 use sojourn_sdk::{Client, Code, Error, Signal};
 use std::collections::{BTreeMap, BTreeSet};

@@ -3,7 +3,7 @@
 use crate::exit::CliError;
 use crate::{Output, show};
 use sojourn_formats::{ReadSettings, import_definition};
-use sojourn_journey::identifier::is_name;
+use sojourn_journey::data::identifier::is_name;
 use sojourn_sdk::{Client, Code};
 use std::collections::BTreeSet;
 use std::path::PathBuf;

@@ -4,7 +4,7 @@ use super::source::Source;
 use crate::Output;
 use crate::exit::CliError;
 use sojourn_formats::{ReadSettings, Reader, TypeNames};
-use sojourn_journey::identifier::is_name;
+use sojourn_journey::data::identifier::is_name;
 use sojourn_sdk::{Client, Code, Error};
 use std::collections::BTreeMap;
 use std::path::PathBuf;

@@ -3,7 +3,7 @@
 use crate::exit::{CliError, Exit};
 use crate::{Output, show};
 use futures_util::{StreamExt, TryStreamExt};
-use sojourn_journey::reason::Reason;
+use sojourn_journey::data::reason::Reason;
 use sojourn_sdk::{Client, Identifier, Outcome, Receipt, Signal};
 use std::collections::{BTreeMap, BTreeSet};
 

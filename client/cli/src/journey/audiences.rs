@@ -3,7 +3,7 @@
 use super::{read, tell};
 use crate::Output;
 use crate::exit::CliError;
-use sojourn_journey::audience::Audience;
+use sojourn_journey::customers::audience::Audience;
 use std::path::PathBuf;
 use std::sync::Arc;
 

@@ -4,7 +4,7 @@ use crate::exit::{CliError, Exit};
 use crate::table::{Align, Table};
 use crate::{GlobalOpts, Output, json, show};
 use serde_json::{Value, json};
-use sojourn_journey::experiment::MIN_CUSTOMERS;
+use sojourn_journey::reports::experiment::MIN_CUSTOMERS;
 use sojourn_proto::v1::{
     Experiment, ExperimentDifference, ExperimentGroup, ExperimentMetric, ExperimentMetricGroup,
     ExperimentPeriod,

@@ -4,7 +4,7 @@ use super::{audiences, compile, count_of, line, read};
 use crate::Output;
 use crate::exit::{CliError, Exit};
 use serde_json::{Value, json};
-use sojourn_journey::testfile;
+use sojourn_journey::testing::testfile;
 use std::path::{Path, PathBuf};
 
 /// `sojourn journey test FILE…`.

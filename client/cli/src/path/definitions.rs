@@ -5,7 +5,7 @@ use crate::exit::CliError;
 use crate::table::{Align, Table};
 use crate::{ActorArgs, GlobalOpts, Output, show};
 use serde_json::{Value, json};
-use sojourn_journey::marks::Conditions;
+use sojourn_journey::reports::marks::Conditions;
 use sojourn_paths::Definition;
 use sojourn_sdk::wire::{DefinitionChange, PathDefinition};
 use std::path::PathBuf;

@@ -3,7 +3,7 @@
 use super::found::Found;
 use crate::exit::CliError;
 use crate::show::{count, span};
-use sojourn_journey::graph::{dot_text, mermaid_text};
+use sojourn_journey::language::graph::{dot_text, mermaid_text};
 use sojourn_paths::report::key;
 use std::collections::BTreeMap;
 

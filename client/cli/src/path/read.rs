@@ -11,7 +11,7 @@ use jiff::tz::TimeZone;
 use serde_json::{Map, Value, json};
 use sha2::{Digest as _, Sha256};
 use sojourn_formats::{Course, Format, ReadSettings, Reader, Row, RowError, Spool, TypeNames};
-use sojourn_journey::marks::{Conditions, Sources};
+use sojourn_journey::reports::marks::{Conditions, Sources};
 use sojourn_paths::{Definition, Event, Log, LogBuilder, Property, Query};
 use sojourn_sdk::{Identifier, Signal};
 use std::collections::{BTreeMap, HashSet};

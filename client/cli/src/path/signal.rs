@@ -6,7 +6,7 @@ use crate::exit::{CliError, Exit};
 use crate::show::count;
 use crate::{GlobalOpts, Output, args};
 use serde_json::json;
-use sojourn_journey::identifier::slot_hash;
+use sojourn_journey::data::identifier::slot_hash;
 use sojourn_paths::report::key;
 use sojourn_paths::report::types::Cases;
 use sojourn_sdk::{Outcome, Signal};

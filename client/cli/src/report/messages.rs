@@ -3,7 +3,7 @@
 use crate::show;
 use crate::table::{Align, Table};
 use serde_json::{Value, json};
-use sojourn_journey::place::Place;
+use sojourn_journey::language::place::Place;
 use sojourn_proto::v1::{EntryCapReport, MessageCounts};
 
 /// The most characters of a subject that the table shows.

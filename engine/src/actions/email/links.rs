@@ -5,15 +5,15 @@ mod token;
 
 use super::entities::decode;
 use crate::actions::attempt::Attempt;
-pub(super) use sojourn_journey::contact::message::{PREFERENCES, UNSUBSCRIBE};
-use sojourn_journey::contact::message::{subscribe_topic, subscribe_topics};
-use sojourn_journey::contact::reader::Reader;
+pub(super) use sojourn_journey::customers::contact::message::{PREFERENCES, UNSUBSCRIBE};
+use sojourn_journey::customers::contact::message::{subscribe_topic, subscribe_topics};
+use sojourn_journey::customers::contact::reader::Reader;
+use sojourn_journey::data::signal::Identifier;
+use sojourn_journey::data::time::Time;
+use sojourn_journey::data::value::Value;
 use sojourn_journey::feature::Feature;
-use sojourn_journey::signal::Identifier;
-use sojourn_journey::template::html::{self, Token};
-use sojourn_journey::template::{Budget, OverBudget, escape_html, url};
-use sojourn_journey::time::Time;
-use sojourn_journey::value::Value;
+use sojourn_journey::language::template::html::{self, Token};
+use sojourn_journey::language::template::{Budget, OverBudget, escape_html, url};
 use std::collections::BTreeMap;
 
 /// Where the unsubscribe link of a preview or test message leads.

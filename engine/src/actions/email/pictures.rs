@@ -3,9 +3,9 @@
 
 use super::template::Library;
 use sha2::{Digest as _, Sha256};
+use sojourn_journey::language::template::escape_html;
+use sojourn_journey::language::template::html::{self, Token};
 use sojourn_journey::problem::short;
-use sojourn_journey::template::escape_html;
-use sojourn_journey::template::html::{self, Token};
 use sojourn_proto::stored::CatalogDraft;
 
 /// Precedes a picture's name where a URL is expected.

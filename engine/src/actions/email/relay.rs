@@ -23,7 +23,7 @@ use lettre::transport::smtp::extension::ClientId;
 use parking_lot::Mutex;
 use reqwest::Url;
 use sojourn_cluster::transport::dial::chain;
-use sojourn_journey::time::{Span, Time};
+use sojourn_journey::data::time::{Span, Time};
 use sojourn_proto::v1;
 use std::net::IpAddr;
 use std::sync::{Arc, OnceLock};

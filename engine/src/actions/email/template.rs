@@ -40,9 +40,9 @@ use header::{Key, Sections};
 use layout::Style;
 use markdown::Format;
 use sender::Addresses;
-use sojourn_journey::contact::broken_links;
-use sojourn_journey::expr::{Base, Scope};
-use sojourn_journey::template::{self, Budget, CLOSE, Marked, OPEN};
+use sojourn_journey::customers::contact::broken_links;
+use sojourn_journey::language::expr::{Base, Scope};
+use sojourn_journey::language::template::{self, Budget, CLOSE, Marked, OPEN};
 
 /// A parsed template.
 #[derive(Debug)]

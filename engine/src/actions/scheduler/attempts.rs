@@ -9,12 +9,12 @@ use crate::actions::priority::Priority;
 use crate::request::{CustomerKey, ExecutionKey};
 use crate::shard::outlet::ActionId;
 use futures::FutureExt;
-use sojourn_journey::action_kind::Destination;
-use sojourn_journey::contact::screen::channel;
-use sojourn_journey::customer::Customer;
-use sojourn_journey::decide::AttemptResult;
-use sojourn_journey::event::Action;
-use sojourn_journey::execution::{Execution, Owed};
+use sojourn_journey::customers::contact::screen::channel;
+use sojourn_journey::customers::customer::Customer;
+use sojourn_journey::executions::decide::AttemptResult;
+use sojourn_journey::executions::event::Action;
+use sojourn_journey::executions::execution::{Execution, Owed};
+use sojourn_journey::language::action_kind::Destination;
 use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
 

@@ -3,7 +3,7 @@
 use super::Scheduler;
 use crate::actions::due_queue::{AT_ONCE, DueQueue};
 use crate::request::CustomerKey;
-use sojourn_journey::time::Time;
+use sojourn_journey::data::time::Time;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 

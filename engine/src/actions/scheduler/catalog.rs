@@ -3,7 +3,7 @@
 use super::{SCAN, Scheduler};
 use crate::request::{CustomerKey, ExecutionKey};
 use crate::shard::customer::{CustomerState, Slot};
-use sojourn_journey::execution::{Owed, Status};
+use sojourn_journey::executions::execution::{Owed, Status};
 use std::collections::VecDeque;
 use std::ops::Bound;
 

@@ -6,14 +6,14 @@ use crate::quota::Daily;
 use crate::request::{CustomerKey, ExecutionKey, Input};
 use crate::shard::customer::CustomerState;
 use crate::shard::state::Lookup;
-use sojourn_journey::audience::{Key, notice_of};
-use sojourn_journey::contact::{message::Standing, screen};
-use sojourn_journey::decide::AttemptResult;
-use sojourn_journey::execution::Execution;
-use sojourn_journey::owed;
-use sojourn_journey::plan::{Catalog, JourneyState};
-use sojourn_journey::time::{Span, Time};
-use sojourn_journey::waiting::{can_release, is_catching_up};
+use sojourn_journey::customers::audience::{Key, notice_of};
+use sojourn_journey::customers::contact::{message::Standing, screen};
+use sojourn_journey::customers::plan::{Catalog, JourneyState};
+use sojourn_journey::customers::waiting::{can_release, is_catching_up};
+use sojourn_journey::data::time::{Span, Time};
+use sojourn_journey::executions::decide::AttemptResult;
+use sojourn_journey::executions::execution::Execution;
+use sojourn_journey::executions::owed;
 use std::sync::Arc;
 
 /// How often a paused message, timer or entry is looked at, in case its journey is dropped or deleted during the hold.

@@ -4,10 +4,10 @@ use crate::actions::due_queue::DueQueue;
 use crate::hashing::HashMap;
 use crate::request::Reply;
 use crate::shard::context::ShardContext;
-use sojourn_journey::action_kind::{ActionKind, Destination};
-use sojourn_journey::execution::{Execution, Owed};
-use sojourn_journey::owed;
-use sojourn_journey::time::Time;
+use sojourn_journey::data::time::Time;
+use sojourn_journey::executions::execution::{Execution, Owed};
+use sojourn_journey::executions::owed;
+use sojourn_journey::language::action_kind::{ActionKind, Destination};
 use std::collections::BTreeMap;
 
 /// Queue times are rounded down to this many microseconds, so that a large mailing shares a few counters.

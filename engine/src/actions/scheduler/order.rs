@@ -3,7 +3,7 @@
 
 use crate::catalog::View;
 use crate::shard::customer::CustomerState;
-use sojourn_journey::endpoint::record_of;
+use sojourn_journey::language::endpoint::record_of;
 use std::collections::HashSet;
 
 /// The pending actions that must wait for an earlier one, as (index in `customer.executions`, action number).

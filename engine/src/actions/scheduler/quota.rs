@@ -5,9 +5,9 @@ use crate::catalog::View;
 pub(super) use crate::quota::is_counted;
 use crate::quota::{Allowance, Daily};
 use crate::request::CustomerKey;
-use sojourn_journey::execution::Execution;
+use sojourn_journey::data::time::Time;
+use sojourn_journey::executions::execution::Execution;
 use sojourn_journey::limits::{OWED_ACTIONS, OWED_BYTES};
-use sojourn_journey::time::Time;
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 

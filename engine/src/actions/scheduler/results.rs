@@ -7,8 +7,8 @@ use super::{LATER, SOON, Scheduler, Sent};
 use crate::convert::linking::result_to;
 use crate::request::{CustomerKey, ExecutionKey, Input, Reply};
 use crate::shard::outlet::ActionId;
-use sojourn_journey::decide::AttemptResult;
-use sojourn_journey::identifier::ExecutionId;
+use sojourn_journey::data::identifier::ExecutionId;
+use sojourn_journey::executions::decide::AttemptResult;
 use std::time::Duration;
 
 impl Scheduler {

@@ -6,9 +6,9 @@ use crate::actions::backoff::Backoff;
 use crate::actions::work_board::WorkItem;
 use crate::request::Input;
 use crate::shard::customer::CustomerState;
-use sojourn_journey::action_kind::Destination;
-use sojourn_journey::execution::Owed;
-use sojourn_journey::time::Time;
+use sojourn_journey::data::time::Time;
+use sojourn_journey::executions::execution::Owed;
+use sojourn_journey::language::action_kind::Destination;
 use sojourn_proto::v1;
 use std::time::Duration;
 

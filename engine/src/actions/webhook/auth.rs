@@ -8,7 +8,7 @@ use crate::limits::WEBHOOK_ANSWER_BYTES;
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use http::header::{ACCEPT, AUTHORIZATION, CONTENT_TYPE};
-use sojourn_journey::endpoint::{Auth, ClientAuth, Grant, OAuth2, credential};
+use sojourn_journey::language::endpoint::{Auth, ClientAuth, Grant, OAuth2, credential};
 use std::time::Duration;
 
 /// The lifetime assumed for a token that does not state one.

@@ -7,7 +7,7 @@ use crate::actions::signature::sign;
 use crate::clock;
 use bytes::Bytes;
 use http::{HeaderMap, HeaderName, HeaderValue, Method, StatusCode};
-use sojourn_journey::endpoint::{Auth, Payload, Request, credential};
+use sojourn_journey::language::endpoint::{Auth, Payload, Request, credential};
 use std::time::Duration;
 use url::Url;
 

@@ -7,10 +7,10 @@ use crate::actions::endpoints::Sender;
 use crate::actions::sandbox;
 use crate::clock;
 use crate::limits::WEBHOOK_ANSWER_BYTES;
-use sojourn_journey::action_kind::ActionKind;
-use sojourn_journey::endpoint::{Response, Verdict};
-use sojourn_journey::event::Action;
-use sojourn_journey::value::Value;
+use sojourn_journey::data::value::Value;
+use sojourn_journey::executions::event::Action;
+use sojourn_journey::language::action_kind::ActionKind;
+use sojourn_journey::language::endpoint::{Response, Verdict};
 use sojourn_proto::v1::CapturedRequest;
 use std::time::Duration;
 

@@ -10,11 +10,11 @@ use crate::clock;
 use crate::limits::{RESPONSE_BYTES, WEBHOOK_ANSWER_BYTES};
 use http::header::{CONTENT_TYPE, LOCATION, RETRY_AFTER, SET_COOKIE};
 use http::{HeaderMap, StatusCode};
-use sojourn_journey::decide::AttemptResult;
-use sojourn_journey::endpoint::{Call, Response, Verdict};
+use sojourn_journey::customers::plan::Catalog;
+use sojourn_journey::data::value::Value;
+use sojourn_journey::executions::decide::AttemptResult;
+use sojourn_journey::language::endpoint::{Call, Response, Verdict};
 use sojourn_journey::limits::{FACT_BYTES, VALUE_DEPTH};
-use sojourn_journey::plan::Catalog;
-use sojourn_journey::value::Value;
 use sojourn_proto::v1::{Suppression, SuppressionReason};
 use std::time::Duration;
 

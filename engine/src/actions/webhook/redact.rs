@@ -1,7 +1,7 @@
 //! Removes secrets from whatever a receiver sends back, before it reaches a timeline or a log.
 
 use super::escapes;
-use sojourn_journey::value::Value;
+use sojourn_journey::data::value::Value;
 
 pub(super) const MASK: &str = "[redacted]";
 /// Shorter secrets are not masked in results, where they would corrupt ordinary words.

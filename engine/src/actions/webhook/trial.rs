@@ -9,12 +9,12 @@ use crate::actions::endpoints::Sender;
 use crate::actions::{recipients, sandbox};
 use crate::catalog::address::Recipients;
 use crate::limits::RESPONSE_BYTES;
-use sojourn_journey::action_kind::ActionKind;
-use sojourn_journey::endpoint::{
+use sojourn_journey::data::value::Value;
+use sojourn_journey::executions::event::Action;
+use sojourn_journey::language::action_kind::ActionKind;
+use sojourn_journey::language::endpoint::{
     Call, Definition, InputKind, OPERATION, Request, Response, Verdict, credential,
 };
-use sojourn_journey::event::Action;
-use sojourn_journey::value::Value;
 use sojourn_proto::v1::{self, TrialOutcome};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

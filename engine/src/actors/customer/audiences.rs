@@ -6,11 +6,11 @@ use crate::history::id_hash;
 use crate::linking::record::RecordState;
 use crate::request::{Input, Reply};
 use crate::shard::customer::CustomerState;
-use sojourn_journey::audience::Cause;
-use sojourn_journey::decide::Moment;
+use sojourn_journey::customers::audience::Cause;
+use sojourn_journey::customers::turn;
+use sojourn_journey::data::time::Span;
+use sojourn_journey::executions::decide::Moment;
 use sojourn_journey::linking::LinkCause;
-use sojourn_journey::time::Span;
-use sojourn_journey::turn;
 use sojourn_proto::stored::{self, link_step};
 use std::sync::Arc;
 

@@ -7,11 +7,11 @@ use super::AwakeCustomer;
 use super::draft::Response;
 use crate::backup::consent::original_time;
 use crate::request::{Input, Reply};
-use sojourn_journey::contact::consent;
-use sojourn_journey::decide::Moment;
-use sojourn_journey::signal::Signal;
-use sojourn_journey::time::Time;
-use sojourn_journey::turn::{self, Delivery};
+use sojourn_journey::customers::contact::consent;
+use sojourn_journey::customers::turn::{self, Delivery};
+use sojourn_journey::data::signal::Signal;
+use sojourn_journey::data::time::Time;
+use sojourn_journey::executions::decide::Moment;
 use sojourn_proto::v1;
 use std::sync::Arc;
 

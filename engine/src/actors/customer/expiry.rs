@@ -5,7 +5,7 @@ use super::draft::Response;
 use crate::expiry;
 use crate::request::Reply;
 use crate::shard::customer::pack;
-use sojourn_journey::identifier::ExecutionId;
+use sojourn_journey::data::identifier::ExecutionId;
 use sojourn_proto::stored::{LeaveCause, cause::Cause};
 
 impl AwakeCustomer {

@@ -4,8 +4,8 @@ use super::AwakeCustomer;
 use crate::catalog::View;
 use crate::request::Reply;
 use crate::shard::read;
+use sojourn_journey::customers::turn::{Fetched, Input, Need, Reservation};
 use sojourn_journey::limits;
-use sojourn_journey::turn::{Fetched, Input, Need, Reservation};
 use sojourn_proto::stored;
 use xxhash_rust::xxh3::xxh3_64;
 

@@ -10,12 +10,14 @@ use crate::request::{Input, Reply};
 use crate::shard::customer::CustomerState;
 use crate::shard::decision::{BACKDATED_CONSENT, Decision};
 use crate::shard::read::{self, ReadError};
-use sojourn_journey::contact::consent::{self, RESUBSCRIBED_AT, UNKNOWN_TIME, UNSUBSCRIBED};
-use sojourn_journey::customer::{Attribute, Customer, CustomerChange};
-use sojourn_journey::signal::Signal;
-use sojourn_journey::time::Time;
-use sojourn_journey::turn::Changes;
-use sojourn_journey::value::Value;
+use sojourn_journey::customers::contact::consent::{
+    self, RESUBSCRIBED_AT, UNKNOWN_TIME, UNSUBSCRIBED,
+};
+use sojourn_journey::customers::customer::{Attribute, Customer, CustomerChange};
+use sojourn_journey::customers::turn::Changes;
+use sojourn_journey::data::signal::Signal;
+use sojourn_journey::data::time::Time;
+use sojourn_journey::data::value::Value;
 use sojourn_proto::stored::{self, cause::Cause, link_step::Step};
 use sojourn_proto::v1;
 use std::sync::Arc;
@@ -134,7 +136,7 @@ impl AwakeCustomer {
             let view = self.context.view();
             let at = draft.changes.moment.at;
             let audiences = &view.workspace_or_empty(&self.me.workspace).audiences;
-            let cause = sojourn_journey::audience::Cause::Past;
+            let cause = sojourn_journey::customers::audience::Cause::Past;
             audiences.reevaluate(Arc::make_mut(&mut draft.changes.customer), cause, at);
         }
         Ok(Response::Decision(draft))

@@ -8,7 +8,7 @@
 use super::draft::Response;
 use super::{AwakeCustomer, Fault};
 use crate::request::{Input, Reply, Request};
-use sojourn_journey::turn::{self, Replay};
+use sojourn_journey::customers::turn::{self, Replay};
 use std::sync::Arc;
 
 /// How many timers a customer fires before it waits for them to be applied.

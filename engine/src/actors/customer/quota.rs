@@ -8,15 +8,15 @@ use super::AwakeCustomer;
 use crate::catalog::WorkspaceView;
 use crate::quota::{Allowance, Daily};
 use crate::request::{ExecutionKey, Input, Reply};
-use sojourn_journey::compiled::Reentry;
-use sojourn_journey::contact::consent;
-use sojourn_journey::decide::after_backlog;
-use sojourn_journey::execution::Execution;
-use sojourn_journey::owed::owes_release;
-use sojourn_journey::plan::{Catalog, JourneyState, PlanPart};
-use sojourn_journey::signal::Signal;
-use sojourn_journey::time::Time;
-use sojourn_journey::turn::{Changes, Turn};
+use sojourn_journey::customers::contact::consent;
+use sojourn_journey::customers::plan::{Catalog, JourneyState, PlanPart};
+use sojourn_journey::customers::turn::{Changes, Turn};
+use sojourn_journey::data::signal::Signal;
+use sojourn_journey::data::time::Time;
+use sojourn_journey::executions::decide::after_backlog;
+use sojourn_journey::executions::execution::Execution;
+use sojourn_journey::executions::owed::owes_release;
+use sojourn_journey::language::compiled::Reentry;
 use sojourn_proto::v1;
 
 /// The source of the signals that Sojourn sends itself, such as opt-outs.

@@ -11,8 +11,8 @@ use crate::past::{self, old_ids};
 use crate::request::{Input, Reply};
 use crate::shard::read::ReadError;
 use crate::shard::receipt;
+use sojourn_journey::data::signal::Identifier;
 use sojourn_journey::feature::Feature;
-use sojourn_journey::signal::Identifier;
 use sojourn_proto::{stored, v1};
 
 /// The results of earlier searches for repeated rows.

@@ -6,10 +6,10 @@ use crate::linking::record::RecordState;
 use crate::linking::route::Resolved;
 use crate::linking::{Answer, MERGING, Routing, Step};
 use crate::request::{Input, Reply, Request};
+use sojourn_journey::customers::plan::Catalog;
+use sojourn_journey::data::signal::Signal;
 use sojourn_journey::feature::Feature;
 use sojourn_journey::linking::Settings;
-use sojourn_journey::plan::Catalog;
-use sojourn_journey::signal::Signal;
 use std::sync::Arc;
 
 impl AwakeCustomer {

@@ -6,9 +6,9 @@ use super::draft::Response;
 use crate::clock::Clock;
 use crate::request::Reply;
 use crate::shard::decision::TIME_REPAIR;
-use sojourn_journey::decide::{Moment, repair_time};
-use sojourn_journey::plan::Catalog;
-use sojourn_journey::time::Time;
+use sojourn_journey::customers::plan::Catalog;
+use sojourn_journey::data::time::Time;
+use sojourn_journey::executions::decide::{Moment, repair_time};
 use std::sync::Arc;
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! Runs a [turn](sojourn_journey::turn) on the pending state: fetches the data that it needs, asks the executions' actors,
+//! Runs a [turn](sojourn_journey::customers::turn) on the pending state: fetches the data that it needs, asks the executions' actors,
 //! and drafts the decision on its outcome.
 
 use super::AwakeCustomer;
@@ -12,15 +12,15 @@ use crate::convert::value::identifier_to;
 use crate::linking::Answer;
 use crate::messages::delivery;
 use crate::request::{Input, Reply};
-use sojourn_journey::decide::Moment;
-use sojourn_journey::event::By;
-use sojourn_journey::execution::Execution;
-use sojourn_journey::notice::is_internal;
-use sojourn_journey::reason::WOKEN;
-use sojourn_journey::time::Time;
-use sojourn_journey::turn::{
+use sojourn_journey::customers::notice::is_internal;
+use sojourn_journey::customers::turn::{
     self, Changes, Context, Fetched, InOrder, Need, Outcome, Prepared, Record, Replay, Turn,
 };
+use sojourn_journey::data::reason::WOKEN;
+use sojourn_journey::data::time::Time;
+use sojourn_journey::executions::decide::Moment;
+use sojourn_journey::executions::event::By;
+use sojourn_journey::executions::execution::Execution;
 use sojourn_proto::stored::{self, cause::Cause};
 use sojourn_proto::v1;
 use std::sync::Arc;

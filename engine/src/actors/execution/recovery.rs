@@ -1,8 +1,8 @@
 //! Recovery from a panic in an execution's actor: retry the input, then put the execution on hold.
 
 use super::{Decide, Decided};
-use sojourn_journey::decide::{Refusal, set_aside};
-use sojourn_journey::execution::Execution;
+use sojourn_journey::executions::decide::{Refusal, set_aside};
+use sojourn_journey::executions::execution::Execution;
 use std::fmt;
 use std::sync::Arc;
 

@@ -14,10 +14,12 @@ use crate::shard::machine::ShardMachine;
 use crate::shard::state::Verdict;
 use bytes::Bytes;
 use sojourn_cluster::Position;
-use sojourn_journey::contact::consent::{self, RESUBSCRIBED_AT, UNKNOWN_TIME, UNSUBSCRIBED};
-use sojourn_journey::customer::{Attribute, Customer, CustomerChange};
-use sojourn_journey::time::Time;
-use sojourn_journey::value::Value;
+use sojourn_journey::customers::contact::consent::{
+    self, RESUBSCRIBED_AT, UNKNOWN_TIME, UNSUBSCRIBED,
+};
+use sojourn_journey::customers::customer::{Attribute, Customer, CustomerChange};
+use sojourn_journey::data::time::Time;
+use sojourn_journey::data::value::Value;
 use sojourn_proto::stored::{self, ConsentSpan, Erasure};
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;

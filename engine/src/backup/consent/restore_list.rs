@@ -12,7 +12,7 @@ use crate::catalog::topics::{JOINED, is_choice};
 use crate::erasure::HASHED;
 use crate::shard::machine::ShardMachine;
 use crate::shard::read::{self, ReadError};
-use sojourn_journey::address::ADDRESSES;
+use sojourn_journey::customers::address::ADDRESSES;
 use sojourn_proto::stored::{ConsentSpan, Erasure, LoggedSuppression, SuppressionChange};
 use sojourn_proto::v1::Suppression;
 use std::collections::{BTreeMap, BTreeSet, HashMap};

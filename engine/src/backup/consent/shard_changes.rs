@@ -8,10 +8,10 @@ use crate::shard::decision::Decision;
 use crate::shard::machine::ShardMachine;
 use crate::shard::read::{self, ReadError};
 use crate::shard::state::ShardState;
-use sojourn_journey::contact::consent::{self, RESUBSCRIBED_AT, UNSUBSCRIBED};
-use sojourn_journey::signal::Identifier;
-use sojourn_journey::time::Time;
-use sojourn_journey::value::Value;
+use sojourn_journey::customers::contact::consent::{self, RESUBSCRIBED_AT, UNSUBSCRIBED};
+use sojourn_journey::data::signal::Identifier;
+use sojourn_journey::data::time::Time;
+use sojourn_journey::data::value::Value;
 use sojourn_proto::stored::{self, ConsentSpan, cause::Cause, link_step::Step};
 use std::ops::Bound;
 

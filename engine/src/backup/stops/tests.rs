@@ -1,6 +1,6 @@
 use super::*;
 use crate::catalog::broadcasts;
-use sojourn_journey::time::Time;
+use sojourn_journey::data::time::Time;
 use sojourn_proto::stored::{Access, CatalogJourney, Principal};
 use sojourn_proto::v1::{BroadcastState, Grant};
 

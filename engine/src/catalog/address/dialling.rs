@@ -6,7 +6,7 @@
 use phonenumber::Metadata;
 use phonenumber::metadata::DATABASE;
 use regex::Regex;
-use sojourn_journey::phone::Phone;
+use sojourn_journey::data::phone::Phone;
 use std::collections::BTreeSet;
 use std::sync::{LazyLock, OnceLock};
 

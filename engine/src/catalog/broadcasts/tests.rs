@@ -1,6 +1,6 @@
 use super::*;
-use sojourn_journey::event::{Event, EventKind};
-use sojourn_journey::signal::Identifier;
+use sojourn_journey::data::signal::Identifier;
+use sojourn_journey::executions::event::{Event, EventKind};
 use sojourn_proto::v1::BroadcastContent;
 
 const HOUR: i64 = 3_600_000_000;

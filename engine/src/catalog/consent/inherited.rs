@@ -9,8 +9,8 @@ use super::{consent_after, consented_at};
 use crate::catalog::CatalogState;
 use crate::catalog::topics::{JOINED, LEFT, Subscriber, choice_key, is_choice};
 use crate::erasure::{RecordId, hashed_address};
-use sojourn_journey::contact::consent;
-use sojourn_journey::customer::Customer;
+use sojourn_journey::customers::contact::consent;
+use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::feature::Feature;
 use sojourn_proto::v1::{Suppression, SuppressionReason};
 

@@ -6,9 +6,9 @@
 use super::{addresses_of, inherited, is_in_force};
 use crate::catalog::CatalogState;
 use crate::catalog::topics::Subscriber;
-use sojourn_journey::contact::screen::Audience;
-use sojourn_journey::contact::{ContactPolicy, EMAIL, consent};
-use sojourn_journey::customer::Customer;
+use sojourn_journey::customers::contact::screen::Audience;
+use sojourn_journey::customers::contact::{ContactPolicy, EMAIL, consent};
+use sojourn_journey::customers::customer::Customer;
 use sojourn_proto::v1::{
     ConsentListing, CustomerConsent, Suppression, SuppressionReason, TopicChoice,
 };

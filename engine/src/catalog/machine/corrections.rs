@@ -2,9 +2,9 @@
 //! so that every node switches at the same catalog position.
 
 use super::CatalogState;
+use sojourn_journey::data::reading::Rules;
+use sojourn_journey::data::time::Time;
 use sojourn_journey::feature::Feature;
-use sojourn_journey::reading::Rules;
-use sojourn_journey::time::Time;
 use sojourn_proto::stored;
 
 impl CatalogState {

@@ -2,11 +2,11 @@
 
 use super::{JourneyView, View, WorkspaceView};
 use crate::catalog::machine::CatalogState;
-use sojourn_journey::audience::{Audience, Audiences, DateEntries, Saved, notice_of};
-use sojourn_journey::compiled::Compiled;
-use sojourn_journey::expr::allowance;
-use sojourn_journey::reading::Rules;
-use sojourn_journey::time::Time;
+use sojourn_journey::customers::audience::{Audience, Audiences, DateEntries, Saved, notice_of};
+use sojourn_journey::data::reading::Rules;
+use sojourn_journey::data::time::Time;
+use sojourn_journey::language::compiled::Compiled;
+use sojourn_journey::language::expr::allowance;
 use sojourn_proto::stored::CatalogDraft;
 use std::collections::BTreeSet;
 use std::sync::Arc;

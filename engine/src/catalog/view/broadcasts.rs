@@ -3,9 +3,9 @@
 use super::View;
 use super::journeys::{JourneyView, compile, journey_view};
 use crate::catalog::CatalogState;
-use sojourn_journey::broadcast::{journey_name, of_journey};
-use sojourn_journey::compiled::Compiled;
-use sojourn_journey::plan::JourneyState;
+use sojourn_journey::customers::broadcast::{journey_name, of_journey};
+use sojourn_journey::customers::plan::JourneyState;
+use sojourn_journey::language::compiled::Compiled;
 use sojourn_proto::stored::{CatalogBroadcast, CatalogJourney, CatalogVersion};
 use sojourn_proto::v1::{self, BroadcastState};
 use std::sync::Arc;

@@ -1,13 +1,13 @@
 //! Compiles a journey's published versions for a view.
 
 use crate::catalog::machine::CatalogState;
-use sojourn_journey::compile::{Journey, Known};
-use sojourn_journey::compiled::Compiled;
-use sojourn_journey::expr::allowance;
-use sojourn_journey::plan::{DateCounters, JourneyState};
-use sojourn_journey::template::Syntax;
-use sojourn_journey::time::Time;
-use sojourn_journey::waiting::Pause;
+use sojourn_journey::customers::plan::{DateCounters, JourneyState};
+use sojourn_journey::customers::waiting::Pause;
+use sojourn_journey::data::time::Time;
+use sojourn_journey::language::compile::{Journey, Known};
+use sojourn_journey::language::compiled::Compiled;
+use sojourn_journey::language::expr::allowance;
+use sojourn_journey::language::template::Syntax;
 use sojourn_proto::{stored, v1};
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -5,7 +5,7 @@ use crate::catalog::address::normalize;
 use crate::erasure::fields::{self, Field, Holder};
 use crate::erasure::hashed_address;
 use serde_json::Value as Json;
-use sojourn_journey::phone::Phone;
+use sojourn_journey::data::phone::Phone;
 use std::borrow::Cow;
 use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};

@@ -5,9 +5,9 @@ use crate::convert::event::by_to;
 use crate::convert::linking::{cause_to, conflict_to};
 use crate::convert::value::identifier_to;
 use crate::linking::{Answer, Step};
-use sojourn_journey::event::By;
+use sojourn_journey::data::signal::Identifier;
+use sojourn_journey::executions::event::By;
 use sojourn_journey::linking::{Conflict, LinkCause, Settings, exceeds_limits};
-use sojourn_journey::signal::Identifier;
 use sojourn_proto::stored;
 
 impl Router<'_> {

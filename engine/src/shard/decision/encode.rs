@@ -10,9 +10,9 @@ use crate::convert::tally::engagement_to;
 use crate::shard::customer::DecisionId;
 use crate::wire::Writer;
 use bytes::Bytes;
-use sojourn_journey::event::EventKind;
-use sojourn_journey::time::Time;
-use sojourn_journey::turn::BareFate;
+use sojourn_journey::customers::turn::BareFate;
+use sojourn_journey::data::time::Time;
+use sojourn_journey::executions::event::EventKind;
 use sojourn_proto::stored::cause::Cause;
 
 /// Most decisions fit in this many bytes, apart from their parts, a signal's data and a returning customer.
@@ -170,7 +170,7 @@ mod tests {
             run: 2,
             first: 300,
             events: vec![event, unmatched],
-            fate: Some(fate_to(sojourn_journey::receipt::Fate::Ended)),
+            fate: Some(fate_to(sojourn_journey::executions::receipt::Fate::Ended)),
             at: Some(0),
             origin: Some(stored::Origin { key: Some(customer.clone()), run: 1 }),
         };

@@ -1,8 +1,8 @@
 //! How far a shard's owner is behind with timers and actions. The scheduler publishes points in time rather than ages,
 //! so the ages keep growing if the scheduler is stuck.
 
-use sojourn_journey::action_kind::ActionKind;
-use sojourn_journey::time::{Span, Time};
+use sojourn_journey::data::time::{Span, Time};
+use sojourn_journey::language::action_kind::ActionKind;
 
 /// The upper bounds of the buckets of [`Lateness`], in seconds.
 pub const LATENESS_BUCKETS: [f64; 12] =

@@ -8,8 +8,8 @@ use crate::hashing::HashMap;
 use crate::request::{CustomerKey, ExecutionKey};
 use crate::shard::context::ShardContext;
 use parking_lot::Mutex;
-use sojourn_journey::decide::AttemptResult;
-use sojourn_journey::identifier::ExecutionId;
+use sojourn_journey::data::identifier::ExecutionId;
+use sojourn_journey::executions::decide::AttemptResult;
 use tokio::sync::watch;
 
 /// Identifies a pending action: its customer, execution and number.

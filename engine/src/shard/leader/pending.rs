@@ -340,7 +340,7 @@ impl Pending {
 mod tests {
     use super::*;
     use crate::request::{CustomerKey, Input, Responder};
-    use sojourn_journey::signal::Identifier;
+    use sojourn_journey::data::signal::Identifier;
     use tokio::sync::oneshot;
 
     fn asked(

@@ -1,12 +1,12 @@
 //! Tests executions against a filter, for lists, counts and batches.
 
-use sojourn_journey::audience::Key;
-use sojourn_journey::compiled::Compiled;
-use sojourn_journey::customer::Customer;
-use sojourn_journey::execution::{Execution, Status, TimerKind};
-use sojourn_journey::expr::{Base, Expression, Scope};
-use sojourn_journey::signal::Identifier;
-use sojourn_journey::time::Time;
+use sojourn_journey::customers::audience::Key;
+use sojourn_journey::customers::customer::Customer;
+use sojourn_journey::data::signal::Identifier;
+use sojourn_journey::data::time::Time;
+use sojourn_journey::executions::execution::{Execution, Status, TimerKind};
+use sojourn_journey::language::compiled::Compiled;
+use sojourn_journey::language::expr::{Base, Expression, Scope};
 use sojourn_proto::v1;
 
 /// The cost limit of `where`, which is evaluated for each execution.

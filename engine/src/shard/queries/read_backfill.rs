@@ -7,10 +7,10 @@ use crate::convert::signal::signal_from_stored;
 use crate::shard::customer::CustomerState;
 use crate::shard::decision::Decision;
 use crate::shard::read::{ReadError, Replica, records_while};
-use sojourn_journey::event::Event;
-use sojourn_journey::identifier::ExecutionId;
-use sojourn_journey::migration::Backfill;
-use sojourn_journey::time::Time;
+use sojourn_journey::data::identifier::ExecutionId;
+use sojourn_journey::data::time::Time;
+use sojourn_journey::executions::event::Event;
+use sojourn_journey::executions::migration::Backfill;
 use sojourn_proto::stored::cause::Cause;
 use sojourn_proto::v1;
 

@@ -5,9 +5,9 @@ use crate::shard::customer::{CustomerState, customer_of};
 use crate::shard::read::{ReadError, Replica};
 use crate::shard::scan::{self, Detail};
 use crate::shard::state::Lookup;
-use sojourn_journey::customer::Customer;
-use sojourn_journey::identifier::customer_hash;
-use sojourn_journey::signal::Identifier;
+use sojourn_journey::customers::customer::Customer;
+use sojourn_journey::data::identifier::customer_hash;
+use sojourn_journey::data::signal::Identifier;
 use std::ops::ControlFlow;
 use std::sync::Arc;
 

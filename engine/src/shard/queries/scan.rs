@@ -6,7 +6,7 @@ use crate::shard::customer::{Bucket, Slot, chain_of, unpack_part};
 use crate::shard::read::{self, ReadError, Replica};
 use crate::wire;
 use bytes::Bytes;
-use sojourn_journey::audience::Audience;
+use sojourn_journey::customers::audience::Audience;
 use std::ops::{Bound, RangeInclusive};
 use std::sync::Arc;
 

@@ -4,8 +4,8 @@
 
 use crate::hashing::HashMap;
 use prost::Message;
-use sojourn_journey::audience::Memberships;
-use sojourn_journey::time::Time;
+use sojourn_journey::customers::audience::Memberships;
+use sojourn_journey::data::time::Time;
 use sojourn_proto::stored::{AudienceSweep, ShardAudiences};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

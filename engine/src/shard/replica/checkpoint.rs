@@ -14,7 +14,7 @@ use crate::shard::traces::Traces;
 use bytes::Bytes;
 use prost::Message;
 use sojourn_cluster::Cut;
-use sojourn_journey::time::Time;
+use sojourn_journey::data::time::Time;
 use sojourn_proto::stored;
 use std::sync::Arc;
 

@@ -11,12 +11,12 @@ use crate::convert::state::{customer_from, customer_to, execution_from, executio
 use crate::convert::{Unreadable, need};
 use crate::linking::record::Record;
 use crate::request::CustomerKey;
-use sojourn_journey::customer::Customer;
-use sojourn_journey::execution::Execution;
-use sojourn_journey::id_text::IdText;
-use sojourn_journey::owed::{next_due, owes_release};
-use sojourn_journey::signal::Identifier;
-use sojourn_journey::time::Time;
+use sojourn_journey::customers::customer::Customer;
+use sojourn_journey::data::id_text::IdText;
+use sojourn_journey::data::signal::Identifier;
+use sojourn_journey::data::time::Time;
+use sojourn_journey::executions::execution::Execution;
+use sojourn_journey::executions::owed::{next_due, owes_release};
 use sojourn_paths::Trace;
 use sojourn_proto::stored;
 use std::collections::VecDeque;

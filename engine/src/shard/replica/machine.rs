@@ -20,7 +20,7 @@ use parking_lot::Mutex;
 use prost::Message;
 use sojourn_cluster::id::Position;
 use sojourn_cluster::{Cut, EntryKind, HistoryPieces, Machine, Rebuilt};
-use sojourn_journey::time::Time;
+use sojourn_journey::data::time::Time;
 use sojourn_proto::stored;
 use std::collections::VecDeque;
 use std::sync::Arc;

@@ -49,8 +49,8 @@ impl Opened {
 mod tests {
     use super::*;
     use crate::shard::customer::{CustomerState, pack};
-    use sojourn_journey::customer::Customer;
-    use sojourn_journey::signal::Identifier;
+    use sojourn_journey::customers::customer::Customer;
+    use sojourn_journey::data::signal::Identifier;
 
     #[test]
     fn a_bucket_is_reused_only_for_the_same_bytes() {

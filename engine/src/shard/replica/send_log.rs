@@ -8,14 +8,14 @@ use crate::limits::{LOGGED_CHANNELS, LOGGED_SENDS};
 use crate::shard::context::ShardContext;
 use crate::shard::customer::CustomerState;
 use crate::shard::decision::{Decision, DecisionPart};
-use sojourn_journey::compiled::Compiled;
-use sojourn_journey::contact::message;
-use sojourn_journey::contact::screen::channel;
-use sojourn_journey::customer::Customer;
-use sojourn_journey::event::{Action, ActionOutcome, EventKind};
-use sojourn_journey::identifier::slot_hash;
-use sojourn_journey::plan::Catalog;
-use sojourn_journey::time::Time;
+use sojourn_journey::customers::contact::message;
+use sojourn_journey::customers::contact::screen::channel;
+use sojourn_journey::customers::customer::Customer;
+use sojourn_journey::customers::plan::Catalog;
+use sojourn_journey::data::identifier::slot_hash;
+use sojourn_journey::data::time::Time;
+use sojourn_journey::executions::event::{Action, ActionOutcome, EventKind};
+use sojourn_journey::language::compiled::Compiled;
 use sojourn_proto::stored::{
     ChannelSends, LinkStep, LoggedSend, SendLog, Sends, cause::Cause, link_step::Step,
 };

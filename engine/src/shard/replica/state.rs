@@ -17,10 +17,10 @@ use crate::shard::indexes::Observer;
 use crate::shard::journal::Journals;
 use crate::shard::traces::Traces;
 use parking_lot::Mutex;
-use sojourn_journey::signal::Identifier;
-use sojourn_journey::tally::Tally;
-use sojourn_journey::tally::hourly::{Hourly, Occurrence};
-use sojourn_journey::time::Time;
+use sojourn_journey::data::signal::Identifier;
+use sojourn_journey::data::time::Time;
+use sojourn_journey::reports::tally::Tally;
+use sojourn_journey::reports::tally::hourly::{Hourly, Occurrence};
 use std::sync::Arc;
 use tokio::time::Instant;
 

@@ -4,7 +4,7 @@ use crate::convert::linking::origin_to;
 use crate::history::{UnmatchedRows, Waiting};
 use crate::shard::decision::Decision;
 use crate::wire::Writer;
-use sojourn_journey::execution::Execution;
+use sojourn_journey::executions::execution::Execution;
 use sojourn_proto::stored::cause::Cause;
 use std::sync::Arc;
 
@@ -70,8 +70,8 @@ fn write_execution(out: &mut Writer, Unmatched { execution, .. }: &Unmatched<'_>
 mod tests {
     use super::*;
     use prost::Message;
-    use sojourn_journey::event::{Event, EventKind};
-    use sojourn_journey::identifier::Origin;
+    use sojourn_journey::data::identifier::Origin;
+    use sojourn_journey::executions::event::{Event, EventKind};
     use sojourn_proto::{stored, v1};
 
     #[test]

@@ -8,7 +8,7 @@ use crate::shard::decision::Decision;
 use prost::Message;
 use sojourn_cluster::format::decode_cover;
 use sojourn_cluster::{GroupId, Position, ShardId};
-use sojourn_journey::identifier::{customer_hash, slot_hash};
+use sojourn_journey::data::identifier::{customer_hash, slot_hash};
 use sojourn_proto::stored;
 
 /// Validates the incoming history of one shard.

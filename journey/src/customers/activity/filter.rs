@@ -2,12 +2,12 @@
 //! journey's instance key without an execution, so that the result can be kept in the customer record.
 
 use super::{Activity, FILTERED_TIMES};
-use crate::compiled::{Compiled, Transition};
-use crate::customer::Customer;
-use crate::expr::{Expression, Miss, Scope};
-use crate::plan::{Instance, instance_of};
-use crate::signal::{Identifier, Signal};
-use crate::time::Time;
+use crate::customers::customer::Customer;
+use crate::customers::plan::{Instance, instance_of};
+use crate::data::signal::{Identifier, Signal};
+use crate::data::time::Time;
+use crate::language::compiled::{Compiled, Transition};
+use crate::language::expr::{Expression, Miss, Scope};
 use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 
 /// An `idle` trigger's `where` and its journey's instance key, each included only if it reads nothing but the signal.

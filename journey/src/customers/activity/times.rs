@@ -3,13 +3,13 @@
 
 use super::filter::{Filter, instance_entry};
 use super::{Collector, NO_DATA};
-use crate::compiled::{Compiled, Transition};
-use crate::customer::Customer;
-use crate::execution::Execution;
-use crate::idle;
-use crate::migration::stage_named;
-use crate::signal::Signal;
-use crate::time::Time;
+use crate::customers::customer::Customer;
+use crate::data::signal::Signal;
+use crate::data::time::Time;
+use crate::executions::execution::Execution;
+use crate::executions::idle;
+use crate::executions::migration::stage_named;
+use crate::language::compiled::{Compiled, Transition};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 

@@ -4,11 +4,11 @@
 
 use super::filter::Filter;
 use super::{Activity, Collector, NO_DATA, Occurrences};
-use crate::compiled::Compiled;
-use crate::customer::Customer;
+use crate::customers::customer::Customer;
+use crate::data::signal::Signal;
+use crate::data::time::Time;
 use crate::feature::Feature;
-use crate::signal::Signal;
-use crate::time::Time;
+use crate::language::compiled::Compiled;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};

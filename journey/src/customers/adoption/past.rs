@@ -1,13 +1,13 @@
 //! What a customer's record remembers about the endings and goals of their runs, for a later merge.
 
-use crate::compiled::{Compiled, Stage};
-use crate::customer::Run;
-use crate::event::{Event, EventKind};
-use crate::execution::Status;
+use crate::customers::customer::Run;
+use crate::data::time::Time;
+use crate::executions::event::{Event, EventKind};
+use crate::executions::execution::Status;
+use crate::executions::split::CONVERTED;
+use crate::language::compiled::{Compiled, Stage};
 use crate::limits;
 use crate::linking::MERGED;
-use crate::split::CONVERTED;
-use crate::time::Time;
 
 /// A summary of a run and the earlier runs of the same journey and instance. It is empty below feature level 9.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

@@ -1,13 +1,13 @@
 //! Decides the events of a merge, once the customers' records have been joined.
 
 use super::Adoption;
-use crate::customer::Customer;
-use crate::decide::merged::{Merging, Predecessor};
-use crate::decide::{Gate, Moment};
-use crate::event::Event;
-use crate::evolve::evolve;
-use crate::execution::Execution;
-use crate::plan::{Catalog, JourneyState};
+use crate::customers::customer::Customer;
+use crate::customers::plan::{Catalog, JourneyState};
+use crate::executions::decide::merged::{Merging, Predecessor};
+use crate::executions::decide::{Gate, Moment};
+use crate::executions::event::Event;
+use crate::executions::evolve::evolve;
+use crate::executions::execution::Execution;
 use std::sync::Arc;
 
 /// Decides what a merge does to the merged customer's executions: superseded ones end, and the others inherit from them and

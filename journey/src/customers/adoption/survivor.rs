@@ -1,14 +1,14 @@
 //! Chooses which of two customers' runs of one journey and instance continues after a merge.
 
 use super::Merge;
-use crate::broadcast;
-use crate::compiled::{Compiled, Reentry};
-use crate::customer::{Customer, Run};
-use crate::execution::{Execution, Status};
-use crate::identifier::ExecutionId;
-use crate::lint::flow::next;
-use crate::plan::Catalog;
-use crate::time::Time;
+use crate::customers::broadcast;
+use crate::customers::customer::{Customer, Run};
+use crate::customers::plan::Catalog;
+use crate::data::identifier::ExecutionId;
+use crate::data::time::Time;
+use crate::executions::execution::{Execution, Status};
+use crate::language::compiled::{Compiled, Reentry};
+use crate::language::lint::flow::next;
 use std::cmp::Ordering;
 use std::collections::VecDeque;
 

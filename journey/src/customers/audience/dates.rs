@@ -2,15 +2,15 @@
 //! date is *armed* while such a time is stored.
 
 use super::ArmedDate;
-use crate::compiled::Compiled;
-use crate::customer::Customer;
-use crate::date_rule::{Calendar, DateRule, Occurrence};
-use crate::draw::is_in_share;
-use crate::expr::Base;
-use crate::identifier::hash_of;
-use crate::reading::Rules;
-use crate::signal::Signal;
-use crate::time::Time;
+use crate::customers::customer::Customer;
+use crate::customers::date_rule::{Calendar, DateRule, Occurrence};
+use crate::data::draw::is_in_share;
+use crate::data::identifier::hash_of;
+use crate::data::reading::Rules;
+use crate::data::signal::Signal;
+use crate::data::time::Time;
+use crate::language::compiled::Compiled;
+use crate::language::expr::Base;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 

@@ -1,14 +1,14 @@
 //! Reads an audience file.
 
 use super::{Key, Measure};
-use crate::customer::Customer;
-use crate::document::{self, Node, NodeKind};
-use crate::expr::allowance;
-use crate::expr::{Base, Expression, Scope};
+use crate::customers::customer::Customer;
+use crate::data::reading::{self, Rules};
+use crate::data::time::{Span, Time};
 use crate::feature::Feature;
+use crate::language::document::{self, Node, NodeKind};
+use crate::language::expr::allowance;
+use crate::language::expr::{Base, Expression, Scope};
 use crate::problem::{Problem, Severity, nearest, short};
-use crate::reading::{self, Rules};
-use crate::time::{Span, Time};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -49,7 +49,7 @@ pub(crate) struct Options {
 }
 
 pub fn is_valid_name(name: &str) -> bool {
-    crate::definition::is_slug(name)
+    crate::language::definition::is_slug(name)
 }
 
 impl Audience {
@@ -73,8 +73,9 @@ impl Audience {
                 text.len()
             )));
         }
-        let read = allowance::limited(|| crate::compile::on_large_stack(|| read(text, rules)))
-            .map_err(at_start)?;
+        let read =
+            allowance::limited(|| crate::language::compile::on_large_stack(|| read(text, rules)))
+                .map_err(at_start)?;
         read.unwrap_or_else(|| {
             let why = "could not be parsed because of a bug in Sojourn; please report it";
             Err(at_start(why.to_owned()))
@@ -256,7 +257,7 @@ fn includes_new(text: &str) -> Result<bool, String> {
 }
 
 fn settle(text: &str) -> Result<Span, String> {
-    let span = crate::wait::exact(text)?;
+    let span = crate::language::wait::exact(text)?;
     if (Span(0)..=MAX_SETTLE).contains(&span) {
         Ok(span)
     } else {

@@ -3,15 +3,15 @@
 
 use super::notice::notice;
 use super::{Audiences, Cause, Fill, Key, Membership, Saved, joined, left, notice_of};
-use crate::broadcast;
-use crate::compiled::{Compiled, Exit};
-use crate::customer::Customer;
-use crate::execution::Execution;
-use crate::expr::{Expression, Scope};
-use crate::plan::Catalog;
-use crate::reading::Rules;
-use crate::time::Time;
-use crate::turn::{ExecutionKey, Need, Record};
+use crate::customers::broadcast;
+use crate::customers::customer::Customer;
+use crate::customers::plan::Catalog;
+use crate::customers::turn::{ExecutionKey, Need, Record};
+use crate::data::reading::Rules;
+use crate::data::time::Time;
+use crate::executions::execution::Execution;
+use crate::language::compiled::{Compiled, Exit};
+use crate::language::expr::{Expression, Scope};
 use std::sync::Arc;
 
 /// Records that a customer left an audience without a notice. It is kept until they rejoin, or the runs that were active then have ended.

@@ -1,9 +1,9 @@
 //! Evaluates an audience's condition for one customer, finds when the result will change, and explains it.
 
 use super::{Audience, Audiences, Membership, Reading};
-use crate::customer::Customer;
-use crate::expr::{ConditionPart, Miss, Scope};
-use crate::time::{Span, Time};
+use crate::customers::customer::Customer;
+use crate::data::time::{Span, Time};
+use crate::language::expr::{ConditionPart, Miss, Scope};
 use std::collections::BTreeSet;
 
 /// The result of an audience's condition. Only [`Verdict::Member`] includes the customer.

@@ -1,10 +1,10 @@
 //! Backfills a customer's `happened`, `count` and `sum` tallies from history when an audience is added or changed.
 
 use super::{Audience, Audiences, Key, Measure, Tally, joined, left};
-use crate::activity::{Collector, NO_DATA};
-use crate::customer::Customer;
-use crate::signal::Signal;
-use crate::time::Time;
+use crate::customers::activity::{Collector, NO_DATA};
+use crate::customers::customer::Customer;
+use crate::data::signal::Signal;
+use crate::data::time::Time;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 

@@ -3,10 +3,10 @@
 
 use super::notice::notice;
 use super::{Audiences, Membership, Memberships, joined, left};
-use crate::customer::Customer;
-use crate::plan::{Catalog, JourneyState};
-use crate::signal::Signal;
-use crate::time::Time;
+use crate::customers::customer::Customer;
+use crate::customers::plan::{Catalog, JourneyState};
+use crate::data::signal::Signal;
+use crate::data::time::Time;
 
 impl Audiences {
     /// The `joined` and `left` signals that the change from `before` to `after` will cause, each with its due time.

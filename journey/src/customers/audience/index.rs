@@ -1,10 +1,10 @@
 //! A workspace's audiences and date entries, indexed by the attributes and signal types that they depend on.
 
 use super::{Audience, DateEntries, Key, Measure};
-use crate::contact::consent;
-use crate::customer::Customer;
-use crate::signal::Signal;
-use crate::time::Time;
+use crate::customers::contact::consent;
+use crate::customers::customer::Customer;
+use crate::data::signal::Signal;
+use crate::data::time::Time;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, LazyLock};
 
@@ -68,7 +68,7 @@ impl Audiences {
     }
 
     /// Records the catalog position and time at which the cluster adopted the current [parsing
-    /// rules](crate::reading::Rules). This acts as a new revision of every audience: before its next input, each record
+    /// rules](crate::data::reading::Rules). This acts as a new revision of every audience: before its next input, each record
     /// recounts its tallies from history and is evaluated as of that time, without notifying journeys. Unlike a
     /// restore, an upgrade keeps pending notices and scheduled dates.
     pub fn upgraded(self, position: u64, at: Time) -> Audiences {

@@ -4,13 +4,13 @@
 //! since the end of its slot, so the tally is small and does not depend on the order of arrival.
 
 use super::{Memberships, Options};
-use crate::address::is_blank;
-use crate::customer::Customer;
-use crate::expr::{Expression, Miss, Scope};
-use crate::reading::{self, Rules};
-use crate::signal::Signal;
-use crate::time::{Span, Time};
-use crate::value::Value;
+use crate::customers::address::is_blank;
+use crate::customers::customer::Customer;
+use crate::data::reading::{self, Rules};
+use crate::data::signal::Signal;
+use crate::data::time::{Span, Time};
+use crate::data::value::Value;
+use crate::language::expr::{Expression, Miss, Scope};
 use std::cmp::Ordering;
 
 const SLOTS: i64 = 100;
@@ -222,8 +222,10 @@ impl Measure {
         if !self.reads_data() || signal.is_none() {
             return Ok((!self.reads_data()).then_some(1));
         }
-        let nobody =
-            Customer::new(crate::signal::Identifier { name: String::new(), value: String::new() });
+        let nobody = Customer::new(crate::data::signal::Identifier {
+            name: String::new(),
+            value: String::new(),
+        });
         let scope = Scope { signal, customer: &nobody, execution: None, now: time };
         let base = &self.options.base;
         if let Some(condition) = &self.condition

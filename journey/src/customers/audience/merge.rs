@@ -1,8 +1,8 @@
 //! Combines the memberships of two records that are merged.
 
 use super::{Audiences, Cause, Membership};
-use crate::customer::Customer;
-use crate::time::Time;
+use crate::customers::customer::Customer;
+use crate::data::time::Time;
 
 impl Audiences {
     /// Adds `other`'s tallies to `merged` and re-evaluates every audience. `merged` must be up to date and have

@@ -1,10 +1,10 @@
 //! Notices: the signals that tell journeys that a customer has joined or left an audience.
 
 use super::{Audiences, Cause, Key, Membership};
-use crate::customer::Customer;
-use crate::signal::Signal;
-use crate::time::{Span, Time};
-use crate::value::Value;
+use crate::customers::customer::Customer;
+use crate::data::signal::Signal;
+use crate::data::time::{Span, Time};
+use crate::data::value::Value;
 use std::collections::BTreeMap;
 
 /// The `source` of notice signals.

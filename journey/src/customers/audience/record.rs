@@ -1,7 +1,7 @@
 //! The part of a customer's record that belongs to audiences and date entries.
 
 use super::{Departure, Tally};
-use crate::time::Time;
+use crate::data::time::Time;
 use std::sync::Arc;
 
 /// The hash of an audience's name, which records store in its place. A workspace's audiences have different keys.

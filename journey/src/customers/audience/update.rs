@@ -1,10 +1,10 @@
 //! Updates a record's memberships for new definitions, the passing of time and signals.
 
 use super::{Audiences, Cause, Fill, Membership, Memberships, Saved};
-use crate::customer::{Customer, CustomerChange};
-use crate::reading::Rules;
-use crate::signal::{IMPORTED, Signal};
-use crate::time::{Span, Time};
+use crate::customers::customer::{Customer, CustomerChange};
+use crate::data::reading::Rules;
+use crate::data::signal::{IMPORTED, Signal};
+use crate::data::time::{Span, Time};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 

@@ -4,11 +4,11 @@
 //! shrinks to the number of its batch. That is enough to find its timeline, and to stop a second email after a merge.
 
 use super::{SENDING_STAGE, of_journey};
-use crate::activity::MARK_SHIFT;
-use crate::customer::{Customer, Run};
-use crate::execution::{Execution, Status};
-use crate::identifier::{ExecutionId, slot_hash};
-use crate::plan::Catalog;
+use crate::customers::activity::MARK_SHIFT;
+use crate::customers::customer::{Customer, Run};
+use crate::customers::plan::Catalog;
+use crate::data::identifier::{ExecutionId, slot_hash};
+use crate::executions::execution::{Execution, Status};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 

@@ -1,10 +1,10 @@
 use super::*;
-use crate::compile::{Journey, Known};
-use crate::customer::Attribute;
-use crate::event::{Event, EventKind};
-use crate::execution::Status;
+use crate::customers::customer::Attribute;
+use crate::data::signal::Identifier;
+use crate::executions::event::{Event, EventKind};
+use crate::executions::execution::Status;
+use crate::language::compile::{Journey, Known};
 use crate::limits;
-use crate::signal::Identifier;
 
 const PARIS: &str = "Europe/Paris";
 

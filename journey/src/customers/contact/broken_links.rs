@@ -1,8 +1,8 @@
 //! Finds the links and images of an email that cannot work in a mail client.
 
+use crate::language::template::html::{self, Token};
+use crate::language::template::{OPEN, foreign, url};
 use crate::problem::short;
-use crate::template::html::{self, Token};
-use crate::template::{OPEN, foreign, url};
 use std::collections::BTreeSet;
 
 /// The maximum number of links that are reported for one message.

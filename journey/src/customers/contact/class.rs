@@ -1,9 +1,9 @@
 //! The class of an outgoing message, which its record shows and which sets its priority.
 
 use super::message::is_internal;
-use crate::broadcast;
-use crate::compiled::Action;
-use crate::customer::Customer;
+use crate::customers::broadcast;
+use crate::customers::customer::Customer;
+use crate::language::compiled::Action;
 
 /// Why a message is sent.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]

@@ -3,10 +3,10 @@
 //! An opt-out is sticky. Applications copy `unsubscribed: false` from records that never heard of the opt-out, so only a
 //! signal of type [`SUBSCRIBED_SIGNAL`], which states the customer's explicit consent, lifts it.
 
-use crate::customer::{Attribute, Customer, CustomerChange};
-use crate::signal::Signal;
-use crate::time::Time;
-use crate::value::Value;
+use crate::customers::customer::{Attribute, Customer, CustomerChange};
+use crate::data::signal::Signal;
+use crate::data::time::Time;
+use crate::data::value::Value;
 
 /// The attribute that is true while a customer has opted out.
 pub const UNSUBSCRIBED: &str = "unsubscribed";

@@ -4,10 +4,10 @@
 
 use super::message::Standing;
 use super::screen::Screen;
-use crate::audience::{Key, notice_of};
-use crate::compiled::Action;
-use crate::customer::Customer;
-use crate::execution::Status;
+use crate::customers::audience::{Key, notice_of};
+use crate::customers::customer::Customer;
+use crate::executions::execution::Status;
+use crate::language::compiled::Action;
 
 impl Screen<'_> {
     /// Withdraws a message if the customer is outside an audience named in an `exit: leaves` rule, and pauses it while their

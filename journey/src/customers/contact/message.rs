@@ -4,16 +4,16 @@
 //! reaches the same answer.
 
 use super::reader::is_own_address;
-use crate::action_kind::Destination;
-use crate::compiled::{Action, Compiled, Stage};
-use crate::customer::Customer;
-use crate::execution::{Execution, Status};
+use crate::customers::customer::Customer;
+use crate::customers::plan::JourneyState;
+use crate::executions::execution::{Execution, Status};
+use crate::executions::migration::stage_named;
+use crate::language::action_kind::Destination;
+use crate::language::compiled::{Action, Compiled, Stage};
+use crate::language::lint::flow::{next, reachable};
+use crate::language::place::{Part, Place};
+use crate::language::template::html::{self, Token};
 use crate::linking::MERGED;
-use crate::lint::flow::{next, reachable};
-use crate::migration::stage_named;
-use crate::place::{Part, Place};
-use crate::plan::JourneyState;
-use crate::template::html::{self, Token};
 
 /// The URL that authors write for an unsubscribe link.
 pub const UNSUBSCRIBE: &str = "unsubscribe:";
@@ -24,7 +24,7 @@ const SUBSCRIBE: &str = "subscribe:";
 
 /// The topic of a `subscribe:TOPIC` URL.
 pub fn subscribe_topic(url: &str) -> Option<&str> {
-    url.strip_prefix(SUBSCRIBE).filter(|topic| crate::definition::is_slug(topic))
+    url.strip_prefix(SUBSCRIBE).filter(|topic| crate::language::definition::is_slug(topic))
 }
 
 /// The topics of the `subscribe:` links in plain text, Markdown or HTML.

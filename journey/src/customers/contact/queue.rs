@@ -1,9 +1,9 @@
 //! A message's position among those that caps have postponed.
 
 use super::screen::channel;
-use crate::execution::{Execution, Owed};
-use crate::owed::predecessors;
-use crate::time::{Span, Time};
+use crate::data::time::{Span, Time};
+use crate::executions::execution::{Execution, Owed};
+use crate::executions::owed::predecessors;
 
 /// How far a postponed message may overrun its `max_delay`. Attempts start slightly late, so without this margin a
 /// message could wait for a cap that clears just in time, and then be skipped anyway.

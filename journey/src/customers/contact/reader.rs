@@ -4,9 +4,9 @@
 //! The result never decides whether an email is sent. The customer's opt-out applies to every email that is neither
 //! internal nor required.
 
-use crate::compiled::Action;
-use crate::customer::Customer;
-use crate::value::Value;
+use crate::customers::customer::Customer;
+use crate::data::value::Value;
+use crate::language::compiled::Action;
 
 /// Words in a field name that only mean "email address".
 const ADDRESS_WORDS: &str = "email emails mail e address addr";
@@ -186,8 +186,8 @@ fn paths(source: &str) -> impl Iterator<Item = &str> {
 mod tests {
     use super::Reader::{Customer as Own, Other, Unconfirmed};
     use super::*;
-    use crate::compile::{Journey, Known};
-    use crate::signal::Identifier;
+    use crate::data::signal::Identifier;
+    use crate::language::compile::{Journey, Known};
 
     #[test]
     fn an_identifier_can_name_someone_else() {

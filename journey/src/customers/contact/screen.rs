@@ -3,22 +3,22 @@
 use super::message::{self, Standing};
 use super::queue::postponed_until;
 use super::{EMAIL, consent, unconfirmed};
-use crate::action_kind::Destination;
-use crate::address::{ADDRESSES, is_blank};
-use crate::compiled::{Action, Compiled};
-use crate::customer::Customer;
-use crate::event;
-use crate::execution::{Execution, Owed};
-use crate::expr::{Expression, Miss, Scope};
+use crate::customers::address::{ADDRESSES, is_blank};
+use crate::customers::customer::Customer;
+use crate::customers::plan::Catalog;
+use crate::data::time::Time;
+use crate::data::value::Value;
+use crate::executions::event;
+use crate::executions::execution::{Execution, Owed};
+use crate::executions::owed::predecessors;
+use crate::executions::reminder;
+use crate::language::action_kind::Destination;
+use crate::language::compiled::{Action, Compiled};
+use crate::language::expr::{Expression, Miss, Scope};
+use crate::language::lint::templates;
+use crate::language::place::{Part, Place};
+use crate::language::template::{Reading, Template};
 use crate::limits;
-use crate::lint::templates;
-use crate::owed::predecessors;
-use crate::place::{Part, Place};
-use crate::plan::Catalog;
-use crate::reminder;
-use crate::template::{Reading, Template};
-use crate::time::Time;
-use crate::value::Value;
 use std::sync::Arc;
 
 /// Which checks apply to an action.

@@ -84,7 +84,7 @@ impl Topic {
 /// # Errors
 /// It is not a valid name.
 pub fn check_name(name: &str) -> Result<(), String> {
-    if crate::definition::is_slug(name) {
+    if crate::language::definition::is_slug(name) {
         return Ok(());
     }
     Err(format!(

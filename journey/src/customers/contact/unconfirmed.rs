@@ -1,11 +1,11 @@
 //! Customers who exist only because someone typed their address into a public form, and the messages that they may get.
 
 use super::consent::{CHANGED_SIGNAL, SUBSCRIBED_SIGNAL};
-use crate::customer::{Attribute, Customer};
-use crate::execution::Execution;
-use crate::signal::{IMPORTED, Signal};
-use crate::time::Time;
-use crate::value::Value;
+use crate::customers::customer::{Attribute, Customer};
+use crate::data::signal::{IMPORTED, Signal};
+use crate::data::time::Time;
+use crate::data::value::Value;
+use crate::executions::execution::Execution;
 
 /// The attribute that is true from when a form creates a customer until a signal [confirms](vouches) them.
 const ATTRIBUTE: &str = "only_from_form";

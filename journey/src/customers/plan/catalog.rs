@@ -1,12 +1,12 @@
 //! The workspace definitions needed to process a customer's input.
 
-use crate::activity::Watchers;
-use crate::audience::Audiences;
-use crate::compiled::Compiled;
+use crate::customers::activity::Watchers;
+use crate::customers::audience::Audiences;
+use crate::customers::waiting::Pause;
+use crate::data::signal::Identifier;
+use crate::data::time::Span;
+use crate::language::compiled::Compiled;
 use crate::linking::Settings;
-use crate::signal::Identifier;
-use crate::time::Span;
-use crate::waiting::Pause;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 

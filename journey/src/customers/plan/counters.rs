@@ -3,8 +3,8 @@
 //! The compiler names each counter after its rule's position. Without renaming, deleting a rule would hand its count to the rule
 //! below it.
 
-use crate::compiled::Compiled;
-use crate::date_rule::DateRule;
+use crate::customers::date_rule::DateRule;
+use crate::language::compiled::Compiled;
 use std::sync::Arc;
 
 struct Counter {

@@ -2,11 +2,11 @@
 
 use super::entry::{Admission, admission, reentry_refuses};
 use super::{Catalog, IsFull, JourneyState, PlanPart};
-use crate::audience::joined;
-use crate::customer::Customer;
+use crate::customers::audience::joined;
+use crate::customers::customer::Customer;
+use crate::data::signal::Signal;
+use crate::data::time::Time;
 use crate::limits;
-use crate::signal::Signal;
-use crate::time::Time;
 use std::collections::BTreeMap;
 
 /// The enrolment of an audience's members in a journey.

@@ -1,13 +1,13 @@
 //! Chooses the entry rule that admits a signal.
 
 use super::IsFull;
-use crate::audience::notice_of;
-use crate::compiled::{Compiled, CompiledEntry, EntryCap, Reentry};
-use crate::customer::{Customer, Run};
-use crate::expr::{Miss, Scope};
+use crate::customers::audience::notice_of;
+use crate::customers::customer::{Customer, Run};
+use crate::data::signal::Signal;
+use crate::data::time::Time;
+use crate::language::compiled::{Compiled, CompiledEntry, EntryCap, Reentry};
+use crate::language::expr::{Miss, Scope};
 use crate::limits;
-use crate::signal::Signal;
-use crate::time::Time;
 use jiff::tz::TimeZone;
 
 impl Compiled {

@@ -1,13 +1,13 @@
 //! Finds the instance of a journey that a signal is for.
 
 use super::sender;
-use crate::compiled::Compiled;
-use crate::customer::Customer;
-use crate::expr::{Miss, Scope};
+use crate::customers::customer::Customer;
+use crate::data::signal::Signal;
+use crate::data::time::Time;
+use crate::data::value::Value;
+use crate::language::compiled::Compiled;
+use crate::language::expr::{Miss, Scope};
 use crate::limits;
-use crate::signal::Signal;
-use crate::time::Time;
-use crate::value::Value;
 
 /// The instance that a signal is for.
 pub(crate) enum Instance {

@@ -1,10 +1,10 @@
 //! Keeps a signal that arrives late from restarting a journey that a newer signal has ended.
 
-use crate::compiled::{Compiled, Reentry};
-use crate::customer::Run;
-use crate::notice::is_internal;
-use crate::signal::Signal;
-use crate::time::Time;
+use crate::customers::customer::Run;
+use crate::customers::notice::is_internal;
+use crate::data::signal::Signal;
+use crate::data::time::Time;
+use crate::language::compiled::{Compiled, Reentry};
 use jiff::tz::TimeZone;
 
 const SECOND: i64 = 1_000_000;

@@ -1,7 +1,7 @@
 //! Groups a customer's runs by journey.
 
-use crate::broadcast::of_journey;
-use crate::customer::Run;
+use crate::customers::broadcast::of_journey;
+use crate::customers::customer::Run;
 use xxhash_rust::xxh3::xxh3_64;
 
 const HASHES: usize = 1_024;

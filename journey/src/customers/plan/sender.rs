@@ -2,8 +2,8 @@
 //! advances only that run.
 
 use super::Instance;
-use crate::signal::Signal;
-use crate::value::Value;
+use crate::data::signal::Signal;
+use crate::data::value::Value;
 
 /// The signals about one message. `email.unsubscribed` is about the customer, and reaches all their executions.
 const ABOUT_A_MESSAGE: [&str; 5] =

@@ -1,16 +1,16 @@
 //! The outcome of a turn.
 
 use super::ExecutionKey;
-use crate::activity::Activity;
-use crate::customer::{Customer, CustomerChange};
-use crate::decide::Moment;
-use crate::event::{Event, EventKind};
-use crate::execution::Execution;
-use crate::identifier::Origin;
+use crate::customers::activity::Activity;
+use crate::customers::customer::{Customer, CustomerChange};
+use crate::customers::waiting::EntryChange;
+use crate::data::identifier::Origin;
+use crate::executions::decide::Moment;
+use crate::executions::event::{Event, EventKind};
+use crate::executions::execution::Execution;
+use crate::executions::receipt::{Fate, fate};
 use crate::linking::Conflict;
-use crate::receipt::{Fate, fate};
-use crate::tally::Engagement;
-use crate::waiting::EntryChange;
+use crate::reports::tally::Engagement;
 use std::sync::Arc;
 
 /// How a turn ends. Only `Changed` is recorded.
@@ -43,7 +43,7 @@ pub struct Changes {
     pub change: CustomerChange,
     /// The effect on each execution concerned.
     pub parts: Vec<DecisionPart>,
-    /// The new states of the executions in `parts`, except those that the caller has [skipped](crate::decide::skip).
+    /// The new states of the executions in `parts`, except those that the caller has [skipped](crate::executions::decide::skip).
     pub executions: Vec<Arc<Execution>>,
     /// Whether the signal's event time was in the future, and was replaced with the current time.
     pub time_ahead: bool,

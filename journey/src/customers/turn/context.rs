@@ -1,16 +1,16 @@
 //! The data that a turn reads, and its requests for the data that is slow to fetch.
 
 use super::{Changes, ExecutionKey, Input, Outcome};
-use crate::activity::{ActiveTimes, Activity, Times};
-use crate::audience::Fill;
-use crate::compiled::EntryCap;
-use crate::customer::Customer;
-use crate::decide::Moment;
-use crate::execution::Execution;
-use crate::identifier::ExecutionId;
-use crate::plan::{Catalog, PlanPart};
-use crate::signal::{Identifier, Signal};
-use crate::time::Time;
+use crate::customers::activity::{ActiveTimes, Activity, Times};
+use crate::customers::audience::Fill;
+use crate::customers::customer::Customer;
+use crate::customers::plan::{Catalog, PlanPart};
+use crate::data::identifier::ExecutionId;
+use crate::data::signal::{Identifier, Signal};
+use crate::data::time::Time;
+use crate::executions::decide::Moment;
+use crate::executions::execution::Execution;
+use crate::language::compiled::EntryCap;
 use std::sync::Arc;
 
 /// Everything that a turn depends on, apart from its input.
@@ -48,7 +48,7 @@ pub struct Record<'a> {
 pub enum Need {
     /// The customer's earlier signals, for audiences that have changed since the record was last evaluated.
     Fill,
-    /// A [summary](crate::activity::Summary) of the customer's earlier signals, because journeys now watch other types
+    /// A [summary](crate::customers::activity::Summary) of the customer's earlier signals, because journeys now watch other types
     /// or filters.
     Activity,
     /// The times of the signals that may have restarted an imported execution's `idle` timer.

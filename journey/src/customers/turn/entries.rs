@@ -1,20 +1,22 @@
-//! Queues entries while their journey is [paused](crate::waiting), and releases them once it is active.
+//! Queues entries while their journey is [paused](crate::customers::waiting), and releases them once it is active.
 
 use super::{
     BareFate, Changes, Context, DecisionPart, Input, Need, Outcome, Prepared, Purpose, Turn,
 };
-use crate::audience::{Key, LATEST_NOTICE, notice_of};
-use crate::customer::Customer;
-use crate::decide::{Moment, after_backlog};
-use crate::execution::Execution;
+use crate::customers::audience::{Key, LATEST_NOTICE, notice_of};
+use crate::customers::customer::Customer;
+use crate::customers::notice::is_internal;
+use crate::customers::plan::{Instance, PlanPart, REFUSES_ENTRIES, instance_of, plan_journey};
+use crate::customers::waiting::{
+    EntryChange, Queue, Taken, Waiting, is_early, run_hash, unpaused_due,
+};
+use crate::data::signal::Signal;
+use crate::data::time::Time;
+use crate::executions::decide::{Moment, after_backlog};
+use crate::executions::execution::Execution;
+use crate::executions::owed::{first_overdue, next_timer};
 use crate::feature::Feature;
 use crate::limits;
-use crate::notice::is_internal;
-use crate::owed::{first_overdue, next_timer};
-use crate::plan::{Instance, PlanPart, REFUSES_ENTRIES, instance_of, plan_journey};
-use crate::signal::Signal;
-use crate::time::Time;
-use crate::waiting::{EntryChange, Queue, Taken, Waiting, is_early, run_hash, unpaused_due};
 use std::sync::Arc;
 
 /// The running execution that a part of a plan is for.

@@ -4,17 +4,17 @@ use super::{
     BareFate, Changes, Context, DecisionPart, ExecutionKey, Input, Need, Outcome, Prepared,
     Purpose, Turn, entries,
 };
-use crate::activity::Times;
-use crate::compiled::Compiled;
-use crate::customer::{Customer, Run};
-use crate::decide::{self as rules, CommandKind, Moment, Refusal};
-use crate::enter::{self, Start};
-use crate::event::Event;
-use crate::evolve::evolve;
-use crate::execution::Execution;
+use crate::customers::activity::Times;
+use crate::customers::customer::{Customer, Run};
+use crate::customers::plan::PlanPart;
+use crate::executions::decide::{self as rules, CommandKind, Moment, Refusal};
+use crate::executions::enter::{self, Start};
+use crate::executions::event::Event;
+use crate::executions::evolve::evolve;
+use crate::executions::execution::Execution;
+use crate::executions::migration::{Filled, Versions};
 use crate::feature::Feature;
-use crate::migration::{Filled, Versions};
-use crate::plan::PlanPart;
+use crate::language::compiled::Compiled;
 use std::sync::Arc;
 
 /// A request for one execution to decide its events for the current input. [`decide`] answers it.

@@ -1,11 +1,11 @@
 //! The inputs of a turn.
 
-use crate::decide::{self, AttemptResult, Command, CommandKind};
-use crate::execution::{Execution, Timer};
+use crate::customers::plan::{Catalog, Enrolment, PlanPart};
+use crate::data::signal::Signal;
+use crate::executions::decide::{self, AttemptResult, Command, CommandKind};
+use crate::executions::execution::{Execution, Timer};
+use crate::executions::migration::Migration;
 use crate::linking::Conflict;
-use crate::migration::Migration;
-use crate::plan::{Catalog, Enrolment, PlanPart};
-use crate::signal::Signal;
 use std::borrow::Cow;
 use std::sync::Arc;
 
@@ -50,7 +50,7 @@ pub enum Input<'a> {
         result: &'a AttemptResult,
     },
     /// Processes one signal or timer that was queued during a hold. With run 0, releases a signal from the [customer's
-    /// queue](crate::waiting) for that journey instead.
+    /// queue](crate::customers::waiting) for that journey instead.
     Release(&'a ExecutionKey),
     /// Ends an import. Its [`Replay`](super::Replay) fires the timers that are overdue.
     EndHistory,

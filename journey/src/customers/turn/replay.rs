@@ -1,10 +1,10 @@
 //! Fires the timers that imported history has left overdue, before the customer's next input is processed.
 
 use super::{ExecutionKey, Input};
-use crate::decide::Moment;
-use crate::execution::{Execution, Timer};
-use crate::owed::earliest_replay;
-use crate::time::Time;
+use crate::data::time::Time;
+use crate::executions::decide::Moment;
+use crate::executions::execution::{Execution, Timer};
+use crate::executions::owed::earliest_replay;
 use std::sync::Arc;
 
 /// Yields the overdue timers one at a time, because firing one can arm the next.

@@ -6,15 +6,15 @@
 //! at once.
 
 use super::{Taken, Waiting};
-use crate::action_kind::Destination;
-use crate::compiled::{Compiled, Reentry, Trigger};
-use crate::customer::Customer;
-use crate::decide::{Input, Moment, decide_and_evolve};
-use crate::execution::{Execution, Status, Timer, TimerKind};
-use crate::migration::stage_named;
-use crate::owed::owes_release;
-use crate::plan::{Catalog, Instance, JourneyState, instance_of};
-use crate::time::{Span, Time};
+use crate::customers::customer::Customer;
+use crate::customers::plan::{Catalog, Instance, JourneyState, instance_of};
+use crate::data::time::{Span, Time};
+use crate::executions::decide::{Input, Moment, decide_and_evolve};
+use crate::executions::execution::{Execution, Status, Timer, TimerKind};
+use crate::executions::migration::stage_named;
+use crate::executions::owed::owes_release;
+use crate::language::action_kind::Destination;
+use crate::language::compiled::{Compiled, Reentry, Trigger};
 use std::sync::Arc;
 
 /// One customer's waiting signals and executions in one journey.

@@ -2,9 +2,9 @@
 
 use super::spelled;
 use super::zone::{ZONES, instant};
+use crate::data::time::Time;
+use crate::data::value::Value;
 use crate::problem::short;
-use crate::time::Time;
-use crate::value::Value;
 use jiff::Timestamp;
 use jiff::civil::{self, Date, DateTime};
 use jiff::fmt::temporal::Pieces;

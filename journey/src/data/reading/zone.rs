@@ -1,9 +1,9 @@
 //! Reads time zones. Their rules are compiled into the program, so that every node computes the same instants.
 
-use crate::address::is_blank;
-use crate::customer::Customer;
-use crate::time::Time;
-use crate::value::Value;
+use crate::customers::address::is_blank;
+use crate::customers::customer::Customer;
+use crate::data::time::Time;
+use crate::data::value::Value;
 use jiff::civil::DateTime;
 use jiff::tz::{AmbiguousOffset, Offset, TimeZone, TimeZoneDatabase};
 use std::sync::LazyLock;

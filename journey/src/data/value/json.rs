@@ -1,7 +1,7 @@
 //! Converts values to and from JSON.
 
 use super::{MAX_JSON_DEPTH, Value};
-use crate::time::Span;
+use crate::data::time::Span;
 use serde::Deserialize;
 use serde::de::{DeserializeSeed, Deserializer, Error, MapAccess, SeqAccess, Visitor};
 use std::collections::BTreeMap;
@@ -237,7 +237,7 @@ fn base64(bytes: &[u8]) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::time::Time;
+    use crate::data::time::Time;
 
     #[test]
     fn json_is_read_and_written() {

@@ -1,11 +1,11 @@
 //! Handles the result of an attempt at an action. A failure never undoes the move that created the action.
 
 use super::{AttemptResult, DecisionBuilder};
-use crate::action_kind::Destination;
-use crate::event::{ActionOutcome, EventKind};
-use crate::execution::Owed;
-use crate::signal::Signal;
-use crate::value::Value;
+use crate::data::signal::Signal;
+use crate::data::value::Value;
+use crate::executions::event::{ActionOutcome, EventKind};
+use crate::executions::execution::Owed;
+use crate::language::action_kind::Destination;
 use std::collections::BTreeMap;
 
 use super::render::{result_path, status_path};

@@ -4,12 +4,12 @@
 //! execution therefore notes which entries each counted signal fits, and reassigns them as needed (bipartite matching).
 
 use super::{DecisionBuilder, EvaluationFailed};
-use crate::compiled::Transition;
-use crate::event::EventKind;
-use crate::notes::Progress;
-use crate::signal::Signal;
+use crate::data::signal::Signal;
+use crate::executions::event::EventKind;
+use crate::executions::notes::Progress;
+use crate::language::compiled::Transition;
 
-/// A bit set of the entries in an `all` list, which has at most [`crate::compile::MAX_LISTED`].
+/// A bit set of the entries in an `all` list, which has at most [`crate::language::compile::MAX_LISTED`].
 type Entries = u64;
 
 fn bit(entry: usize) -> Entries {

@@ -3,10 +3,10 @@
 
 use super::moves::MoveContext;
 use super::{Command, CommandKind, DecisionBuilder, Refusal};
-use crate::compiled::Stage;
-use crate::definition::is_slug;
-use crate::event::{By, Cause, EventKind};
-use crate::execution::Status;
+use crate::executions::event::{By, Cause, EventKind};
+use crate::executions::execution::Status;
+use crate::language::compiled::Stage;
+use crate::language::definition::is_slug;
 
 impl DecisionBuilder<'_> {
     /// Checks that a command still applies, and returns its author.

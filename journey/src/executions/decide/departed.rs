@@ -1,11 +1,11 @@
 //! Applies `exit: leaves`, without running any actions, when a customer has [left an audience without a
-//! notice](crate::audience::Departure).
+//! notice](crate::customers::audience::Departure).
 
 use super::DecisionBuilder;
-use crate::audience::{Departure, DepartureKind};
-use crate::event::EventKind;
-use crate::execution::{Execution, Status};
-use crate::split::CONVERTED;
+use crate::customers::audience::{Departure, DepartureKind};
+use crate::executions::event::EventKind;
+use crate::executions::execution::{Execution, Status};
+use crate::executions::split::CONVERTED;
 
 /// A snapshot of the decision at the point where the execution must exit. Evaluation continues, but is rolled back to
 /// here at the end.

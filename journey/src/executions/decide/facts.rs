@@ -1,18 +1,18 @@
 //! Sets facts and variables from a signal.
 
 use super::DecisionBuilder;
-use crate::compiled::{Variable, VariableKind};
-use crate::early::{counted, facts_of};
-use crate::event::EventKind;
-use crate::execution::Execution;
-use crate::expr::{Base, Miss};
+use crate::customers::early::{counted, facts_of};
+use crate::data::reason::uncomputable;
+use crate::data::signal::Signal;
+use crate::data::time::Time;
+use crate::data::value::Value;
+use crate::executions::event::EventKind;
+use crate::executions::execution::Execution;
+use crate::executions::notes;
+use crate::language::compiled::{Variable, VariableKind};
+use crate::language::expr::{Base, Miss};
+use crate::language::place::Part;
 use crate::limits;
-use crate::notes;
-use crate::place::Part;
-use crate::reason::uncomputable;
-use crate::signal::Signal;
-use crate::time::Time;
-use crate::value::Value;
 
 impl DecisionBuilder<'_> {
     pub(super) fn take_facts(&mut self, signal: &Signal) {

@@ -3,10 +3,10 @@
 
 use super::render::status_path;
 use super::{DecisionBuilder, Refusal};
-use crate::event::{ActionOutcome, By, EventKind};
-use crate::execution::{Failed, Owed};
+use crate::data::value::Value;
+use crate::executions::event::{ActionOutcome, By, EventKind};
+use crate::executions::execution::{Failed, Owed};
 use crate::limits;
-use crate::value::Value;
 
 /// The actor recorded for automatic retries and skips.
 pub(super) const SYSTEM: &str = "sojourn";

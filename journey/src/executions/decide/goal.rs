@@ -1,13 +1,13 @@
 //! Records when an execution reaches its journey's goal, and credits the experiments that it takes part in.
 
 use super::DecisionBuilder;
-use crate::adoption::Milestone;
-use crate::compiled::Compiled;
-use crate::event::EventKind;
+use crate::customers::adoption::Milestone;
+use crate::data::signal::Signal;
+use crate::data::time::Time;
+use crate::executions::event::EventKind;
+use crate::executions::split::{Target, counts_from};
 use crate::feature::Feature;
-use crate::signal::Signal;
-use crate::split::{Target, counts_from};
-use crate::time::Time;
+use crate::language::compiled::Compiled;
 
 impl DecisionBuilder<'_> {
     /// Records the goals reached by arriving in the current stage. Like all reporting, this uses event time.

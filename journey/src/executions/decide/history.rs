@@ -5,17 +5,17 @@
 
 use super::render::status_path;
 use super::{AttemptResult, DecisionBuilder};
-use crate::compiled::Transition;
-use crate::event::{ActionOutcome, EventKind};
-use crate::execution::Timer;
+use crate::data::reason::HISTORY_IMPORT;
+use crate::data::signal::Signal;
+use crate::data::time::Time;
+use crate::data::value::Value;
+use crate::executions::event::{ActionOutcome, EventKind};
+use crate::executions::execution::Timer;
+use crate::executions::notes;
 use crate::feature::Feature;
+use crate::language::compiled::Transition;
+use crate::language::place::Part;
 use crate::limits;
-use crate::notes;
-use crate::place::Part;
-use crate::reason::HISTORY_IMPORT;
-use crate::signal::Signal;
-use crate::time::Time;
-use crate::value::Value;
 
 /// The state of a decision that processes imported history.
 #[derive(Clone, Copy)]

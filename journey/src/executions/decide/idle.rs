@@ -7,15 +7,15 @@
 //! have gone quiet.
 
 use super::DecisionBuilder;
-use crate::activity::{Activity, LastActive};
-use crate::compiled::{Compiled, Transition};
-use crate::execution::{Execution, Timer, TimerKind};
-use crate::idle::{self, overdue_since};
-use crate::migration::counterparts::is_same_trigger;
-use crate::migration::stage_named;
-use crate::notes;
-use crate::signal::Signal;
-use crate::time::{Span, Time};
+use crate::customers::activity::{Activity, LastActive};
+use crate::data::signal::Signal;
+use crate::data::time::{Span, Time};
+use crate::executions::execution::{Execution, Timer, TimerKind};
+use crate::executions::idle::{self, overdue_since};
+use crate::executions::migration::counterparts::is_same_trigger;
+use crate::executions::migration::stage_named;
+use crate::executions::notes;
+use crate::language::compiled::{Compiled, Transition};
 use std::sync::Arc;
 
 impl<'a> DecisionBuilder<'a> {

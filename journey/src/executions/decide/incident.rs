@@ -1,11 +1,11 @@
 //! Incidents: problems that need a person's attention. An incident ends when its cause is gone, or is cleared manually.
 
 use super::{DecisionBuilder, Refusal};
-use crate::event::{By, EventKind};
-use crate::execution::{Incident, Owed};
+use crate::data::reason::Reason;
+use crate::executions::event::{By, EventKind};
+use crate::executions::execution::{Incident, Owed};
 use crate::feature::Feature;
-use crate::place::{Item, Part, Place};
-use crate::reason::Reason;
+use crate::language::place::{Item, Part, Place};
 
 /// The prefix of the message for an action that could not be prepared. Earlier releases read it back from
 /// stored incidents, and test files expect it, so it must not change.

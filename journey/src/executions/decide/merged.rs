@@ -4,21 +4,21 @@ mod progress;
 
 use super::facts::fit;
 use super::{DecisionBuilder, Moment};
-use crate::activity::Activity;
-use crate::address::is_blank;
-use crate::adoption::Milestone;
-use crate::compiled::{Compiled, Variable};
-use crate::customer::Customer;
-use crate::event::{Event, EventKind, Inherited};
-use crate::execution::{Execution, Status};
+use crate::customers::activity::Activity;
+use crate::customers::address::is_blank;
+use crate::customers::adoption::Milestone;
+use crate::customers::customer::Customer;
+use crate::customers::plan::Catalog;
+use crate::data::identifier::Origin;
+use crate::executions::event::{Event, EventKind, Inherited};
+use crate::executions::execution::{Execution, Status};
+use crate::executions::notes;
+use crate::executions::split::Assigned;
+use crate::executions::task::cancellation_by_merge;
 use crate::feature::Feature;
-use crate::identifier::Origin;
+use crate::language::compiled::{Compiled, Variable};
+use crate::language::place::Part;
 use crate::linking::MERGED;
-use crate::notes;
-use crate::place::Part;
-use crate::plan::Catalog;
-use crate::split::Assigned;
-use crate::task::cancellation_by_merge;
 use std::collections::BTreeMap;
 
 /// An execution that a merge ends, in its state before the merge.

@@ -8,20 +8,22 @@ mod timers;
 
 use super::facts::{expected, fit};
 use super::{Command, DecisionBuilder, Moment, Refusal};
-use crate::customer::Customer;
-use crate::event::{By, Event, EventKind};
-use crate::execution::Execution;
+use crate::customers::customer::Customer;
+use crate::executions::event::{By, Event, EventKind};
+use crate::executions::execution::Execution;
+use crate::executions::migration::backfill::{needs_signals, new_variables};
+use crate::executions::migration::{
+    Filled, Migrated, TimerChange, TimerFate, Versions, stage_named,
+};
+use crate::executions::owed::next_timer;
 use crate::feature::Feature;
 use crate::limits;
-use crate::migration::backfill::{needs_signals, new_variables};
-use crate::migration::{Filled, Migrated, TimerChange, TimerFate, Versions, stage_named};
-use crate::owed::next_timer;
 use std::collections::{BTreeMap, BTreeSet};
 use timers::Transfer;
 
 pub(crate) use progress::replay_signal;
 
-/// Decides a command to migrate. `filled` comes from a [`crate::migration::Backfill`], if the new version needs one.
+/// Decides a command to migrate. `filled` comes from a [`crate::executions::migration::Backfill`], if the new version needs one.
 ///
 /// # Errors
 /// The execution cannot continue on the new version, and stays as it is.

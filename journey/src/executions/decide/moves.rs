@@ -1,20 +1,20 @@
 //! Moves between stages, arms the new visit's timers, and follows automatic transitions.
 
 use super::{DecisionBuilder, EvaluationFailed};
-use crate::compiled::{Transition, Trigger};
-use crate::event::{By, Cause, EventKind};
-use crate::execution::{Status, Timer, TimerKind};
-use crate::expr::{Expression, Miss};
+use crate::data::reason::uncomputable;
+use crate::data::signal::Signal;
+use crate::data::time::Time;
+use crate::executions::event::{By, Cause, EventKind};
+use crate::executions::execution::{Status, Timer, TimerKind};
+use crate::executions::migration::pins;
+use crate::executions::satisfied::{awaits_condition, satisfied};
+use crate::executions::split::CONVERTED;
 use crate::feature::Feature;
+use crate::language::compiled::{Transition, Trigger};
+use crate::language::expr::{Expression, Miss};
+use crate::language::place::{Item, Part, Place};
+use crate::language::wait::Wait;
 use crate::limits;
-use crate::migration::pins;
-use crate::place::{Item, Part, Place};
-use crate::reason::uncomputable;
-use crate::satisfied::{awaits_condition, satisfied};
-use crate::signal::Signal;
-use crate::split::CONVERTED;
-use crate::time::Time;
-use crate::wait::Wait;
 
 /// The transition and signal behind a move, if any.
 #[derive(Clone, Copy)]

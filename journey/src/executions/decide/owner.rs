@@ -2,14 +2,14 @@
 
 use super::DecisionBuilder;
 use super::unrendered::by_system;
-use crate::action_kind::Destination;
-use crate::compiled::{Action, Body};
-use crate::event::EventKind;
+use crate::data::signal::Signal;
+use crate::executions::event::EventKind;
+use crate::executions::notes;
 use crate::feature::Feature;
-use crate::lint::templates;
-use crate::notes;
-use crate::outline::assignee;
-use crate::signal::Signal;
+use crate::language::action_kind::Destination;
+use crate::language::compiled::{Action, Body};
+use crate::language::lint::templates;
+use crate::language::outline::assignee;
 
 /// Whether an `on_move` action may describe the latest move, because it reads `execution` or uses a stored template.
 pub(super) fn describes_move(action: &Action) -> bool {

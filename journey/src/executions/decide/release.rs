@@ -2,12 +2,12 @@
 
 use super::history::Replay;
 use super::{DecisionBuilder, Moment};
-use crate::compiled::Compiled;
-use crate::customer::Customer;
-use crate::event::EventKind;
-use crate::execution::{Execution, Timer, TimerKind};
-use crate::owed::{first_overdue, next_replay, owes_release};
-use crate::time::Time;
+use crate::customers::customer::Customer;
+use crate::data::time::Time;
+use crate::executions::event::EventKind;
+use crate::executions::execution::{Execution, Timer, TimerKind};
+use crate::executions::owed::{first_overdue, next_replay, owes_release};
+use crate::language::compiled::Compiled;
 
 /// The state that an execution would reach if all its queued signals and timers were processed at `now`.
 pub fn after_backlog(

@@ -1,14 +1,14 @@
 //! Arms and fires the timers of reminders, and runs one round of a repeat or reminder.
 
 use super::DecisionBuilder;
-use crate::compiled::Action;
-use crate::event::EventKind;
-use crate::execution::{Timer, TimerKind};
-use crate::expr::{Expression, Miss};
-use crate::notes::Progress;
-use crate::reason::uncomputable;
-use crate::reminder::{Reminder, Schedule};
-use crate::time::Time;
+use crate::data::reason::uncomputable;
+use crate::data::time::Time;
+use crate::executions::event::EventKind;
+use crate::executions::execution::{Timer, TimerKind};
+use crate::executions::notes::Progress;
+use crate::executions::reminder::{Reminder, Schedule};
+use crate::language::compiled::Action;
+use crate::language::expr::{Expression, Miss};
 
 impl DecisionBuilder<'_> {
     /// Schedules the next round of every reminder in the current stage.

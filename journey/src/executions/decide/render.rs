@@ -2,21 +2,21 @@
 
 use super::DecisionBuilder;
 use super::incident::NOT_OWED;
-use crate::action_kind::Destination;
-use crate::compiled::{Action, Body, FactPath};
-use crate::contact::message::is_internal;
-use crate::event::{self, EventKind};
-use crate::execution::ROUND;
-use crate::expr::{Base, Miss, Scope};
+use crate::customers::contact::message::is_internal;
+use crate::data::signal::Signal;
+use crate::data::time::Time;
+use crate::data::value::{MAX_JSON_DEPTH, Value};
+use crate::executions::event::{self, EventKind};
+use crate::executions::execution::ROUND;
+use crate::executions::notes;
 use crate::feature::Feature;
+use crate::language::action_kind::Destination;
+use crate::language::compiled::{Action, Body, FactPath};
+use crate::language::expr::{Base, Miss, Scope};
+use crate::language::outline::MOVE;
+use crate::language::template::{Budget, Marked, Template};
+use crate::language::wait;
 use crate::limits;
-use crate::notes;
-use crate::outline::MOVE;
-use crate::signal::Signal;
-use crate::template::{Budget, Marked, Template};
-use crate::time::Time;
-use crate::value::{MAX_JSON_DEPTH, Value};
-use crate::wait;
 use std::borrow::Cow;
 
 /// The path of the fact that holds how an awaited action ended: `action.<name>.status`.
@@ -59,7 +59,7 @@ enum NotOwed {
 
 impl DecisionBuilder<'_> {
     /// Creates each action in a list, or records why it could not be created. The events must be consecutive, because that is
-    /// how [`crate::owed::ready`] recognises a list.
+    /// how [`crate::executions::owed::ready`] recognises a list.
     pub(super) fn owe(&mut self, actions: &[Action], signal: Option<&Signal>) {
         let mut after = Vec::with_capacity(actions.len());
         for action in actions {

@@ -2,14 +2,14 @@
 //! and waits for a date keep that date. Nothing moves and no action is created, so held executions can be repaired too.
 
 use super::{DecisionBuilder, Moment};
-use crate::compiled::{Compiled, Deadline, Trigger};
-use crate::customer::Customer;
-use crate::event::{Event, EventKind};
-use crate::execution::{Execution, RecentSignal, Timer, TimerKind};
-use crate::migration::pins;
-use crate::place::pinned_key;
-use crate::time::Time;
-use crate::wait::Wait;
+use crate::customers::customer::Customer;
+use crate::data::time::Time;
+use crate::executions::event::{Event, EventKind};
+use crate::executions::execution::{Execution, RecentSignal, Timer, TimerKind};
+use crate::executions::migration::pins;
+use crate::language::compiled::{Compiled, Deadline, Trigger};
+use crate::language::place::pinned_key;
+use crate::language::wait::Wait;
 use std::collections::BTreeMap;
 
 /// Returns the events that bring an execution back to `now`, and the resulting state; `None` if it needs no repair.
@@ -136,7 +136,7 @@ impl<'a> DecisionBuilder<'a> {
                         (within, self.state.patterns.get(place)?.last()?.at)
                     }
                     Trigger::Idle { period, .. } => {
-                        (period, crate::idle::since(&self.state, place))
+                        (period, crate::executions::idle::since(&self.state, place))
                     }
                     _ => return None,
                 }

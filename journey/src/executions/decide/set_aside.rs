@@ -2,12 +2,12 @@
 //! messages wait until a person resumes it. Nothing here evaluates an expression.
 
 use super::{DecisionBuilder, Gate, Input, Moment};
-use crate::compiled::Compiled;
-use crate::customer::Customer;
-use crate::event::{ActionOutcome, Event, EventKind};
-use crate::execution::{Execution, Status};
-use crate::place::Part;
-use crate::plan::DROPS_SIGNALS;
+use crate::customers::customer::Customer;
+use crate::customers::plan::DROPS_SIGNALS;
+use crate::executions::event::{ActionOutcome, Event, EventKind};
+use crate::executions::execution::{Execution, Status};
+use crate::language::compiled::Compiled;
+use crate::language::place::Part;
 
 /// Explains an incident, a hold or a refusal that a panic caused. The panic's own message could contain personal data.
 pub const PANICKED: &str = "an input could not be processed because of a bug in Sojourn; please report it with the server's log";

@@ -1,16 +1,16 @@
 //! Processes a signal: sets facts, then tries exit rules, the transitions that name it, and automatic moves.
 
 use super::{DecisionBuilder, EvaluationFailed, Gate};
-use crate::broadcast;
-use crate::compiled::{Compiled, Exit, Reentry, Transition, Trigger};
-use crate::contact::{EMAIL, unconfirmed};
-use crate::event::{Cause, EventKind};
-use crate::execution::{Status, TimerKind};
+use crate::customers::broadcast;
+use crate::customers::contact::{EMAIL, unconfirmed};
+use crate::customers::plan::DROPS_SIGNALS;
+use crate::data::signal::Signal;
+use crate::executions::event::{Cause, EventKind};
+use crate::executions::execution::{Status, TimerKind};
+use crate::executions::notes;
 use crate::feature::Feature;
+use crate::language::compiled::{Compiled, Exit, Reentry, Transition, Trigger};
 use crate::limits;
-use crate::notes;
-use crate::plan::DROPS_SIGNALS;
-use crate::signal::Signal;
 
 enum Match {
     /// The signal does not match the trigger or its conditions.
@@ -421,7 +421,7 @@ impl DecisionBuilder<'_> {
     fn out_of_window(
         &mut self,
         place: &str,
-        within: Option<&crate::wait::Wait>,
+        within: Option<&crate::language::wait::Wait>,
     ) -> Result<Option<Match>, EvaluationFailed> {
         let Some(within) = within else {
             return Ok(None);

@@ -3,14 +3,14 @@
 use super::facts::fit;
 use super::signal::tells_of_customer;
 use super::{Gate, Moment};
-use crate::compiled::{Compiled, Variable};
-use crate::customer::Customer;
-use crate::early::facts_of;
-use crate::event::{Event, EventKind};
-use crate::execution::{Execution, Status};
-use crate::expr::{Miss, Scope};
-use crate::satisfied::awaits_condition;
-use crate::signal::Signal;
+use crate::customers::customer::Customer;
+use crate::customers::early::facts_of;
+use crate::data::signal::Signal;
+use crate::executions::event::{Event, EventKind};
+use crate::executions::execution::{Execution, Status};
+use crate::executions::satisfied::awaits_condition;
+use crate::language::compiled::{Compiled, Variable};
+use crate::language::expr::{Miss, Scope};
 
 /// The `Unmatched` event for a signal, if that is certain to be all that [`decide`](super::decide) would return.
 ///

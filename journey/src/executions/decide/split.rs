@@ -2,11 +2,11 @@
 
 use super::DecisionBuilder;
 use super::moves::MoveContext;
-use crate::draw::draw;
-use crate::event::{Cause, EventKind};
+use crate::data::draw::draw;
+use crate::data::signal::Signal;
+use crate::executions::event::{Cause, EventKind};
+use crate::executions::split::{Assigned, Split};
 use crate::feature::Feature;
-use crate::signal::Signal;
-use crate::split::{Assigned, Split};
 
 impl DecisionBuilder<'_> {
     /// Assigns the customer to a group and moves to that group's stage. Splits cannot form a loop, so the recursion through `go`

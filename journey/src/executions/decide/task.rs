@@ -2,14 +2,14 @@
 
 use super::render::{notes_path, status_path};
 use super::{AttemptResult, DecisionBuilder, Refusal};
-use crate::action_kind::Destination;
-use crate::event::{By, EventKind};
-use crate::execution::Owed;
+use crate::data::value::Value;
+use crate::executions::event::{By, EventKind};
+use crate::executions::execution::Owed;
+use crate::executions::task::{Task, cancellation};
 use crate::feature::Feature;
+use crate::language::action_kind::Destination;
+use crate::language::place::{Part, Place};
 use crate::limits;
-use crate::place::{Part, Place};
-use crate::task::{Task, cancellation};
-use crate::value::Value;
 
 impl DecisionBuilder<'_> {
     /// Assigns or releases a task.

@@ -2,18 +2,18 @@
 
 use super::moves::MoveContext;
 use super::{DecisionBuilder, EvaluationFailed};
-use crate::compiled::{Repeat, Stage, Trigger};
-use crate::event::{Cause, EventKind};
-use crate::execution::{Status, Timer, TimerKind};
-use crate::expr::Miss;
+use crate::customers::waiting::is_answered;
+use crate::data::time::Time;
+use crate::executions::event::{Cause, EventKind};
+use crate::executions::execution::{Status, Timer, TimerKind};
+use crate::executions::migration::pins;
+use crate::executions::notes;
+use crate::executions::satisfied::STAYED_AWAY;
 use crate::feature::Feature;
+use crate::language::compiled::{Repeat, Stage, Trigger};
+use crate::language::expr::Miss;
+use crate::language::wait::Wait;
 use crate::limits;
-use crate::migration::pins;
-use crate::notes;
-use crate::satisfied::STAYED_AWAY;
-use crate::time::Time;
-use crate::wait::Wait;
-use crate::waiting::is_answered;
 
 impl DecisionBuilder<'_> {
     pub(super) fn timer(&mut self, visit: u32, place: &str, round: u32) {

@@ -4,18 +4,18 @@ use super::failed::SYSTEM;
 use super::incident::NOT_OWED;
 use super::owner::describes_move;
 use super::{DecisionBuilder, Refusal};
-use crate::action_kind::Destination;
-use crate::compiled::Action;
-use crate::contact::message::action_at;
-use crate::event::{self, By, EventKind};
-use crate::execution::{Failed, ROUND, Status, Unrendered};
-use crate::expr::Miss;
+use crate::customers::contact::message::action_at;
+use crate::data::signal::Signal;
+use crate::data::value::Value;
+use crate::executions::event::{self, By, EventKind};
+use crate::executions::execution::{Failed, ROUND, Status, Unrendered};
 use crate::feature::Feature;
+use crate::language::action_kind::Destination;
+use crate::language::compiled::Action;
+use crate::language::expr::Miss;
+use crate::language::lint::templates;
+use crate::language::place::{Part, Place};
 use crate::limits;
-use crate::lint::templates;
-use crate::place::{Part, Place};
-use crate::signal::Signal;
-use crate::value::Value;
 
 fn describe(miss: &Miss) -> String {
     match miss {

@@ -1,9 +1,9 @@
 //! Stops an upgrade of the date parsing [`Rules`] from moving the timers of visits that began before it.
 
 use super::DecisionBuilder;
-use crate::expr::{Base, Miss};
-use crate::reading::Rules;
-use crate::time::Time;
+use crate::data::reading::Rules;
+use crate::data::time::Time;
+use crate::language::expr::{Base, Miss};
 
 impl DecisionBuilder<'_> {
     /// Recomputes a due time with the parsing rules under which its visit began. A date that only the current rules can

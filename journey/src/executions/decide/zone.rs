@@ -1,10 +1,10 @@
 //! Moves pending timers when the time zone that they read from data arrives or changes.
 
 use super::DecisionBuilder;
-use crate::execution::{Timer, TimerKind};
+use crate::data::time::Time;
+use crate::executions::execution::{Timer, TimerKind};
+use crate::executions::migration::pins;
 use crate::feature::Feature;
-use crate::migration::pins;
-use crate::time::Time;
 
 impl DecisionBuilder<'_> {
     pub(super) fn follow_zones(&mut self) {

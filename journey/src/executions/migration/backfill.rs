@@ -3,17 +3,17 @@
 
 use super::counterparts::keeps_progress;
 use super::{Migration, Versions, stage_named};
-use crate::compiled::{Compiled, FactPath, Transition, Trigger, Variable};
-use crate::customer::Customer;
-use crate::decide::{Refusal, replay_signal};
-use crate::event::{Event, EventKind};
-use crate::execution::{Execution, Fact, RecentSignal};
+use crate::customers::customer::Customer;
+use crate::customers::plan::{Instance, instance_of};
+use crate::data::signal::Signal;
+use crate::data::time::Time;
+use crate::data::value::Value;
+use crate::executions::decide::{Refusal, replay_signal};
+use crate::executions::event::{Event, EventKind};
+use crate::executions::execution::{Execution, Fact, RecentSignal};
+use crate::executions::notes::{NoteKey, Progress};
+use crate::language::compiled::{Compiled, FactPath, Transition, Trigger, Variable};
 use crate::limits::RESERVED_APPLICATIONS;
-use crate::notes::{NoteKey, Progress};
-use crate::plan::{Instance, instance_of};
-use crate::signal::Signal;
-use crate::time::Time;
-use crate::value::Value;
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
@@ -164,7 +164,7 @@ impl Backfill {
         }
         for place in &self.rebuilt {
             let note = match self.last_active(place, &scratch) {
-                Some(time) if time > crate::idle::since(&scratch, place) => {
+                Some(time) if time > crate::executions::idle::since(&scratch, place) => {
                     Some(Progress::Active(self.visit.0, time))
                 }
                 _ => scratch.progress(place),

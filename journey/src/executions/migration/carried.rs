@@ -2,9 +2,9 @@
 //! so each records which version that is.
 
 use super::Migrated;
-use crate::event::Action;
-use crate::execution::{Execution, Owed};
-use crate::place::{Part, Place};
+use crate::executions::event::Action;
+use crate::executions::execution::{Execution, Owed};
+use crate::language::place::{Part, Place};
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 

@@ -3,11 +3,11 @@
 //! Places are indexes, which shift when a part is inserted, so parts are paired by their content.
 
 use super::Versions;
-use crate::changes::actions_text;
-use crate::compiled::{Compiled, Deadline, Repeat, Transition, Trigger};
-use crate::expr::Expression;
-use crate::reminder::{Lead, Reminder};
-use crate::wait::Wait;
+use crate::executions::reminder::{Lead, Reminder};
+use crate::language::changes::actions_text;
+use crate::language::compiled::{Compiled, Deadline, Repeat, Transition, Trigger};
+use crate::language::expr::Expression;
+use crate::language::wait::Wait;
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
@@ -44,7 +44,7 @@ impl Versions<'_> {
             };
             let trigger = match &transition.trigger {
                 Trigger::At(time) => time.source.clone(),
-                _ => crate::graph::trigger(transition),
+                _ => crate::language::graph::trigger(transition),
             };
             let kept: Vec<_> =
                 transition.keep.iter().map(|(name, value)| (name, &value.source)).collect();
@@ -106,7 +106,7 @@ pub(crate) fn is_same_trigger(old: &Transition, new: &Transition) -> bool {
     let counts_same = match (&old.trigger, &new.trigger) {
         (Trigger::All { .. }, Trigger::All { .. })
         | (Trigger::Sequence { .. }, Trigger::Sequence { .. }) => {
-            crate::graph::trigger(old) == crate::graph::trigger(new)
+            crate::language::graph::trigger(old) == crate::language::graph::trigger(new)
         }
         // The period is not compared, because timers are migrated separately.
         (

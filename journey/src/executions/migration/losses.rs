@@ -2,8 +2,8 @@
 
 use super::backfill::rebuilt;
 use super::{Versions, stage_named};
-use crate::audience::notice_of;
-use crate::compiled::{Compiled, Stage, Trigger};
+use crate::customers::audience::notice_of;
+use crate::language::compiled::{Compiled, Stage, Trigger};
 use std::collections::BTreeSet;
 
 /// Describes what the executions in a stage of the old version may lose.

@@ -5,9 +5,9 @@
 //! migration, followed by the due time that was kept, if the timer was pending. The pin holds until the computed time
 //! changes, so a wait on a date still follows that date. For a repeat, it has the time from which rounds are counted.
 
-use crate::execution::{Execution, RecentSignal};
-use crate::place::{Item, Part, Place, pinned_key};
-use crate::time::Time;
+use crate::data::time::Time;
+use crate::executions::execution::{Execution, RecentSignal};
+use crate::language::place::{Item, Part, Place, pinned_key};
 
 pub(crate) fn is_key(key: &str) -> bool {
     Place::parse(key).item == Some(Item::Pinned)

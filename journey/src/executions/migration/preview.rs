@@ -1,12 +1,12 @@
 //! Predicts the effect of a migration on one execution.
 
 use super::{Filled, Versions};
-use crate::compiled::{Compiled, Deadline};
-use crate::customer::Customer;
-use crate::decide::{Moment, Refusal, rehearse};
-use crate::event::{Action, EventKind};
-use crate::execution::Execution;
-use crate::place::{Part, Place};
+use crate::customers::customer::Customer;
+use crate::executions::decide::{Moment, Refusal, rehearse};
+use crate::executions::event::{Action, EventKind};
+use crate::executions::execution::Execution;
+use crate::language::compiled::{Compiled, Deadline};
+use crate::language::place::{Part, Place};
 
 /// What a migration does to a timer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -79,7 +79,7 @@ pub fn describe_timer(compiled: &Compiled, place: &str) -> Option<String> {
         Part::Deadline(n) => deadline("deadline", stage()?.deadlines.get(n)?),
         Part::Transition(n) => {
             let found = stage()?.transitions.get(n)?;
-            crate::graph::trigger(found) + &target(found.to)
+            crate::language::graph::trigger(found) + &target(found.to)
         }
         Part::Repeat(n) => format!("repeat every {}", stage()?.repeats.get(n)?.every.source),
         Part::Remind(n) => format!("reminder {}", stage()?.reminders.get(n)?.describe()),

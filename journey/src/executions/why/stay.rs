@@ -1,9 +1,9 @@
 //! Explains what happens within a stage: transitions without `to`, and reminders.
 
 use super::{Asking, Guard, Waiting, Way};
-use crate::compiled::{Stage, Transition, Trigger};
-use crate::execution::Timer;
-use crate::expr::Miss;
+use crate::executions::execution::Timer;
+use crate::language::compiled::{Stage, Transition, Trigger};
+use crate::language::expr::Miss;
 use std::fmt::Write;
 
 impl Asking<'_> {

@@ -1,7 +1,7 @@
 //! Explains how a pending timer's due time was computed.
 
 use super::{Asking, Way};
-use crate::compiled::{Transition, Trigger};
+use crate::language::compiled::{Transition, Trigger};
 use std::fmt::Write;
 
 impl Asking<'_> {

@@ -1,10 +1,10 @@
 //! Formats an explanation as sentences.
 
 use super::{Explanation, Waiting, past};
-use crate::audience::notice_of;
-use crate::execution::{Execution, Failed};
-use crate::expr::{ConditionPart, Holds};
-use crate::time::Time;
+use crate::customers::audience::notice_of;
+use crate::data::time::Time;
+use crate::executions::execution::{Execution, Failed};
+use crate::language::expr::{ConditionPart, Holds};
 use std::collections::BTreeMap;
 use std::fmt::Write;
 

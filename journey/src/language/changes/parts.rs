@@ -1,17 +1,17 @@
 //! The parts of a journey that are compared, each with a readable description.
 
 use super::{Change, ChangeKind};
-use crate::compiled::{
+use crate::customers::contact::message::MessageOptions;
+use crate::customers::notice;
+use crate::executions::split::Metric;
+use crate::language::compiled::{
     Action, Body, Compiled, CompiledEntry, Deadline, Exit, Reentry, Stage, Transition, Trigger,
     Variable,
 };
-use crate::contact::message::MessageOptions;
-use crate::expr::Expression;
-use crate::graph::trigger;
-use crate::notice;
+use crate::language::expr::Expression;
+use crate::language::graph::trigger;
+use crate::language::wait::{BusinessHours, WEEKDAYS, Wait};
 use crate::problem::short;
-use crate::split::Metric;
-use crate::wait::{BusinessHours, WEEKDAYS, Wait};
 use std::fmt::Write;
 
 pub(super) struct Part {
@@ -111,7 +111,7 @@ pub(super) fn journey(journey: &Compiled) -> Vec<Vec<Part>> {
 
 /// A stage's parts to compare, with one list per kind (transitions, deadlines and so on).
 pub(super) fn stage(journey: &Compiled, stage: &Stage) -> Vec<Vec<Part>> {
-    let place = crate::place::Part::Whole.of(&*stage.name).to_string();
+    let place = crate::language::place::Part::Whole.of(&*stage.name).to_string();
     let own = |title: &str, text: Option<String>| {
         text.map(|text| Part::new(&place, title, vec![plain(text)]))
             .into_iter()

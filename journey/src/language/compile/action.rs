@@ -1,17 +1,17 @@
 //! Validates actions and compiles their text into templates.
 
 use super::{Builder, MAX_LISTED};
-use crate::action_kind::{ActionKind, Destination};
-use crate::compiled::{Action, Body};
-use crate::contact::message::MessageOptions;
-use crate::definition::{self, EndpointBody, Location, Prose};
-use crate::document::{Node, NodeKind};
-use crate::endpoint::OPERATION;
+use crate::customers::contact::message::MessageOptions;
+use crate::data::value::Value;
 use crate::feature::Feature;
-use crate::place::{Item, Place};
+use crate::language::action_kind::{ActionKind, Destination};
+use crate::language::compiled::{Action, Body};
+use crate::language::definition::{self, EndpointBody, Location, Prose};
+use crate::language::document::{Node, NodeKind};
+use crate::language::endpoint::OPERATION;
+use crate::language::place::{Item, Place};
+use crate::language::template::Template;
 use crate::problem::{Code, nearest};
-use crate::template::Template;
-use crate::value::Value;
 use std::collections::{BTreeMap, BTreeSet};
 
 impl Builder<'_> {

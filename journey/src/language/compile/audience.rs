@@ -2,9 +2,9 @@
 //! checks that the audiences exist.
 
 use super::Builder;
-use crate::audience;
-use crate::definition::{Location, Several, SignalType, Slug, Step};
+use crate::customers::audience;
 use crate::feature::Feature;
+use crate::language::definition::{Location, Several, SignalType, Slug, Step};
 use crate::problem::{Code, nearest, short};
 
 impl Builder<'_> {

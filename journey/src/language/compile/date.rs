@@ -2,16 +2,16 @@
 
 use super::Builder;
 use super::wait::clock;
-use crate::date_rule::{DateRule, Every};
-use crate::definition::{self, Condition, Prose};
-use crate::expr::Expression;
+use crate::customers::date_rule::{DateRule, Every};
+use crate::data::identifier::hash_of;
+use crate::data::reading;
+use crate::data::time::Span;
+use crate::executions::reminder::Zone;
 use crate::feature::Feature;
-use crate::identifier::hash_of;
+use crate::language::definition::{self, Condition, Prose};
+use crate::language::expr::Expression;
+use crate::language::wait;
 use crate::problem::short;
-use crate::reading;
-use crate::reminder::Zone;
-use crate::time::Span;
-use crate::wait;
 use std::sync::Arc;
 
 const DAY: Span = Span::from_seconds(86_400);

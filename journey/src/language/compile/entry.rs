@@ -1,14 +1,14 @@
 //! Compiles entry rules, with their starting stages, dates and caps.
 
 use super::{Builder, MAX_LISTED, listed};
-use crate::compiled::{CompiledEntry, EntryCap, EntryDate};
-use crate::date_rule::DateRule;
-use crate::definition::{self, Count, Prose};
+use crate::customers::date_rule::DateRule;
+use crate::data::reading;
 use crate::feature::Feature;
+use crate::language::compiled::{CompiledEntry, EntryCap, EntryDate};
+use crate::language::definition::{self, Count, Prose};
+use crate::language::place::Part;
 use crate::limits;
-use crate::place::Part;
 use crate::problem::{Code, short};
-use crate::reading;
 use jiff::civil;
 use jiff::tz::TimeZone;
 use std::collections::{BTreeMap, BTreeSet};

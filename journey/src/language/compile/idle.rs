@@ -1,11 +1,11 @@
 //! Compiles the trigger `idle`.
 
 use super::Builder;
-use crate::compiled::{Compiled, Trigger};
-use crate::definition::{self, Several, SignalType};
 use crate::feature::Feature;
+use crate::language::compiled::{Compiled, Trigger};
+use crate::language::definition::{self, Several, SignalType};
+use crate::language::wait::WaitKind;
 use crate::problem::Code;
-use crate::wait::WaitKind;
 
 impl Builder<'_> {
     pub(super) fn idle(

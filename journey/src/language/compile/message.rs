@@ -1,12 +1,12 @@
 //! The keys that control when a message may be sent.
 
 use super::Builder;
-use crate::action_kind::{ActionKind, Destination};
-use crate::contact::message::MessageOptions;
-use crate::definition::Location;
-use crate::document::{Node, NodeKind};
+use crate::customers::contact::message::MessageOptions;
 use crate::feature::Feature;
-use crate::place::{Part, Place};
+use crate::language::action_kind::{ActionKind, Destination};
+use crate::language::definition::Location;
+use crate::language::document::{Node, NodeKind};
+use crate::language::place::{Part, Place};
 use std::collections::BTreeMap;
 
 impl Builder<'_> {

@@ -1,12 +1,12 @@
 //! Compiles a journey's `owner`, and addresses emails and tasks to it.
 
 use super::Builder;
-use crate::action_kind::Destination;
-use crate::compiled::Action;
-use crate::contact::reader::names_own_address;
-use crate::definition::{Location, Prose};
+use crate::customers::contact::reader::names_own_address;
 use crate::feature::Feature;
-use crate::template::Template;
+use crate::language::action_kind::Destination;
+use crate::language::compiled::Action;
+use crate::language::definition::{Location, Prose};
+use crate::language::template::Template;
 
 impl Builder<'_> {
     /// Compiles `owner`, which is an expression, a fixed address, or a template.

@@ -2,14 +2,14 @@
 
 use super::wait::{clock, is_expression};
 use super::{Builder, MAX_LISTED};
-use crate::definition::{self, Condition, Count, Prose, Shorthand};
-use crate::expr::Expression;
+use crate::data::reading;
+use crate::data::time::Span;
+use crate::executions::reminder::{Lead, Reminder, Zone};
 use crate::feature::Feature;
-use crate::place::{Part, Place};
-use crate::reading;
-use crate::reminder::{Lead, Reminder, Zone};
-use crate::time::Span;
-use crate::wait;
+use crate::language::definition::{self, Condition, Count, Prose, Shorthand};
+use crate::language::expr::Expression;
+use crate::language::place::{Part, Place};
+use crate::language::wait;
 use std::collections::BTreeSet;
 
 const DAY: Span = Span::from_seconds(86_400);

@@ -1,12 +1,12 @@
 //! Compiles journey-level settings: exit, goal, deadlines, re-entry and variables.
 
 use super::{Builder, MAX_LISTED, MAX_VARIABLES, listed};
-use crate::compiled::{Deadline, Exit, Goal, Reentry, Variable, VariableKind};
-use crate::definition::{self, Several};
+use crate::data::time::Span;
+use crate::language::compiled::{Deadline, Exit, Goal, Reentry, Variable, VariableKind};
+use crate::language::definition::{self, Several};
+use crate::language::place::Part;
 use crate::limits;
-use crate::place::Part;
 use crate::problem::{Code, nearest};
-use crate::time::Span;
 use std::collections::BTreeSet;
 
 impl Builder<'_> {

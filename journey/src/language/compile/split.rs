@@ -1,11 +1,11 @@
 //! Compiles split stages.
 
 use super::{Builder, MAX_LISTED};
-use crate::definition;
-use crate::draw::DRAWS;
+use crate::data::draw::DRAWS;
+use crate::executions::split::{Group, Split};
 use crate::feature::Feature;
-use crate::place::Part;
-use crate::split::{Group, Split};
+use crate::language::definition;
+use crate::language::place::Part;
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 

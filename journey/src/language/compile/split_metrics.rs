@@ -1,11 +1,11 @@
 //! Compiles the metrics of a split. They never affect an execution, so the journey does not listen to their signals.
 
 use super::{Builder, MAX_LISTED, listed};
-use crate::definition::{self, Condition, Prose};
+use crate::data::time::Span;
+use crate::executions::split::Metric;
 use crate::feature::Feature;
+use crate::language::definition::{self, Condition, Prose};
 use crate::problem::{Code, short};
-use crate::split::Metric;
-use crate::time::Span;
 use std::collections::BTreeSet;
 
 const MAX_METRICS: usize = 8;

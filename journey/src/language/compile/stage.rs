@@ -1,11 +1,11 @@
 //! Compiles stages and their transitions.
 
 use super::{Builder, MAX_LISTED, MAX_TRANSITIONS, listed};
-use crate::compiled::{Repeat, Stage, Transition, Trigger};
-use crate::definition::{self, Span};
-use crate::execution::ROUND;
+use crate::executions::execution::ROUND;
 use crate::feature::Feature;
-use crate::place::{Part, Place};
+use crate::language::compiled::{Repeat, Stage, Transition, Trigger};
+use crate::language::definition::{self, Span};
+use crate::language::place::{Part, Place};
 use crate::problem::{Code, short};
 use std::collections::BTreeSet;
 
@@ -91,7 +91,7 @@ impl Builder<'_> {
                 let reads_round = actions
                     .iter()
                     .flatten()
-                    .flat_map(crate::lint::templates)
+                    .flat_map(crate::language::lint::templates)
                     .flat_map(|text| text.expressions())
                     .any(|e| e.names_alone().contains(ROUND));
                 if reads_round || repeat.when.is_some() {
@@ -310,7 +310,7 @@ impl Builder<'_> {
         &mut self,
         way: &definition::Transition,
         absent: &definition::SignalType,
-        within: Option<Option<crate::wait::Wait>>,
+        within: Option<Option<crate::language::wait::Wait>>,
     ) -> Option<Trigger> {
         let mut kinds = self.kinds(std::slice::from_ref(absent));
         let after = match &way.after {
@@ -318,7 +318,8 @@ impl Builder<'_> {
             Some(Span::Exact(text)) => {
                 let kind =
                     definition::SignalType { text: text.text.clone(), place: text.place.clone() };
-                if !crate::identifier::is_name(&kind.text) || crate::wait::exact(&kind.text).is_ok()
+                if !crate::data::identifier::is_name(&kind.text)
+                    || crate::language::wait::exact(&kind.text).is_ok()
                 {
                     self.problems.error_with_help(
                         &kind.place,

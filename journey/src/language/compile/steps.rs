@@ -1,9 +1,9 @@
 //! Compiles the entries of `all` and `sequence` triggers.
 
 use super::{Builder, MAX_LISTED};
-use crate::definition::{Location, Shorthand, SignalType, Step};
-use crate::expr::Expression;
 use crate::feature::Feature;
+use crate::language::definition::{Location, Shorthand, SignalType, Step};
+use crate::language::expr::Expression;
 
 /// The signal type of each entry, and its own `where`.
 type Steps = (Vec<String>, Vec<Option<Expression>>);

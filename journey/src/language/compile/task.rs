@@ -1,10 +1,10 @@
 //! Validates the keys of a `task` that control how it ends.
 
 use super::{Builder, MAX_LISTED};
-use crate::definition::Location;
-use crate::document::{Node, NodeKind};
+use crate::executions::task::{CANCEL_ON_LEAVE, OUTCOMES, comparable};
 use crate::feature::Feature;
-use crate::task::{CANCEL_ON_LEAVE, OUTCOMES, comparable};
+use crate::language::definition::Location;
+use crate::language::document::{Node, NodeKind};
 use std::collections::{BTreeMap, BTreeSet};
 
 impl Builder<'_> {

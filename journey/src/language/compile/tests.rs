@@ -1,7 +1,7 @@
 //! Table-driven tests of valid journeys, and of the errors for invalid ones.
 
 use super::*;
-use crate::compiled::{Body, Reentry, Trigger};
+use crate::language::compiled::{Body, Reentry, Trigger};
 
 const COLOUR: &str = include_str!("../../../../examples/colour/journey.yaml");
 const LOAN: &str = include_str!("../../../../examples/loan/journey.yaml");
@@ -26,7 +26,7 @@ fn the_example_in_full_colour_compiles_as_it_is() {
     assert_eq!(compiled.stages.len(), 7);
     assert_eq!(
         compiled.reentry,
-        Reentry::AfterExit { wait: crate::time::Span::from_seconds(86_400) }
+        Reentry::AfterExit { wait: crate::data::time::Span::from_seconds(86_400) }
     );
     assert_eq!(compiled.identify_by, ["application_id", "lead_id", "email", "phone"]);
     let facts: Vec<String> = compiled.facts.paths.iter().map(ToString::to_string).collect();
@@ -146,12 +146,12 @@ fn due(wait: &str) -> String {
         Ok(checked) => checked.compiled,
         Err(problems) => return problems[0].message.clone(),
     };
-    let key = crate::signal::Identifier { name: "id".to_owned(), value: "1".to_owned() };
-    let since = crate::customer::Attribute {
-        value: crate::value::Value::String("2026-12-24T18:00:00Z".to_owned()),
-        occurred: crate::time::Time(0),
+    let key = crate::data::signal::Identifier { name: "id".to_owned(), value: "1".to_owned() };
+    let since = crate::customers::customer::Attribute {
+        value: crate::data::value::Value::String("2026-12-24T18:00:00Z".to_owned()),
+        occurred: crate::data::time::Time(0),
     };
-    let customer = crate::customer::Customer {
+    let customer = crate::customers::customer::Customer {
         identifiers: vec![key.clone()],
         key,
         attributes: BTreeMap::from([("renewal".to_owned(), since)]),
@@ -165,8 +165,9 @@ fn due(wait: &str) -> String {
         waiting: vec![],
         activity: Default::default(),
     };
-    let now = crate::time::Time::parse("2026-11-20T14:00:00Z").unwrap();
-    let scope = crate::expr::Scope { signal: None, customer: &customer, execution: None, now };
+    let now = crate::data::time::Time::parse("2026-11-20T14:00:00Z").unwrap();
+    let scope =
+        crate::language::expr::Scope { signal: None, customer: &customer, execution: None, now };
     match &compiled.stages[0].transitions[0].trigger {
         Trigger::After(wait) => match wait.due(now, &compiled.base, &scope) {
             Ok(time) => format!("{time} ({})", wait.source),
@@ -261,11 +262,11 @@ stages:
     );
     let Body::Map(body) = &compiled.stages[0].enter[0].body else { panic!("the body is a map") };
     assert!(matches!(&body["id"], Body::Text(t) if t.source == "{{ customer.id }}"));
-    assert!(matches!(&body["n"], Body::Plain(crate::value::Value::Double(n)) if *n == 1.5));
+    assert!(matches!(&body["n"], Body::Plain(crate::data::value::Value::Double(n)) if *n == 1.5));
     let Body::List(list) = &body["list"] else { panic!("the list is a list") };
-    assert!(matches!(&list[0], Body::Plain(crate::value::Value::String(no)) if no == "no"));
-    assert!(matches!(&list[1], Body::Plain(crate::value::Value::Bool(true))));
-    assert!(matches!(&list[2], Body::Plain(crate::value::Value::Null)));
+    assert!(matches!(&list[0], Body::Plain(crate::data::value::Value::String(no)) if no == "no"));
+    assert!(matches!(&list[1], Body::Plain(crate::data::value::Value::Bool(true))));
+    assert!(matches!(&list[2], Body::Plain(crate::data::value::Value::Null)));
 
     let problems = Journey::compile(text, &known(&["crn"])).unwrap_err();
     let help: Vec<_> = problems

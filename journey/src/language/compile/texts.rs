@@ -2,12 +2,12 @@
 //! problems in the document.
 
 use super::{Builder, MAX_EXPRESSION_BYTES, MAX_EXPRESSIONS};
-use crate::compiled::FactPath;
-use crate::definition::{self, Condition, Location, Prose};
-use crate::expr::{Base, Expression, Refused};
+use crate::data::value::Value;
 use crate::feature::Feature;
-use crate::template::{Syntax, Template, has_tags, language};
-use crate::value::Value;
+use crate::language::compiled::FactPath;
+use crate::language::definition::{self, Condition, Location, Prose};
+use crate::language::expr::{Base, Expression, Refused};
+use crate::language::template::{Syntax, Template, has_tags, language};
 use jiff::tz::TimeZone;
 use std::collections::BTreeSet;
 
@@ -18,7 +18,7 @@ pub(super) struct Texts {
     pub(super) happened: BTreeSet<String>,
     pub(super) audiences: BTreeSet<String>,
     pub(super) results: BTreeSet<String>,
-    pub(super) uses: crate::lint::seen::Uses,
+    pub(super) uses: crate::language::lint::seen::Uses,
     /// Whether an expression outside a template reads `execution.owner`. The owner may depend on
     /// the customer's attributes, so a change to them must re-evaluate the expression.
     pub(super) tests_owner: bool,
@@ -33,7 +33,7 @@ pub(super) struct Texts {
 }
 
 pub(super) fn is_outline_field(path: &FactPath) -> bool {
-    matches!(&path.0[..], [root, field] if root == "execution" && crate::outline::FIELDS.contains(&field.as_str()))
+    matches!(&path.0[..], [root, field] if root == "execution" && crate::language::outline::FIELDS.contains(&field.as_str()))
 }
 
 impl Builder<'_> {
@@ -71,7 +71,7 @@ impl Builder<'_> {
     /// Compiles a time expression. A literal such as `2026-12-24T18:00` is read as a time, not as a subtraction.
     pub(super) fn time(&mut self, condition: &Condition) -> Option<Expression> {
         let text = condition.text.trim();
-        if crate::reading::iso_time(text, &TimeZone::UTC).is_none() {
+        if crate::data::reading::iso_time(text, &TimeZone::UTC).is_none() {
             return self.expression(condition);
         }
         self.expression(&Condition { text: format!("'{text}'"), place: condition.place.clone() })

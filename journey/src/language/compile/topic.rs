@@ -1,12 +1,12 @@
 //! Compiles the `topic` key of journeys and messages.
 
 use super::Builder;
-use crate::action_kind::{ActionKind, Destination};
-use crate::contact::message::{MessageOptions, has_preferences_link, subscribe_topics};
-use crate::contact::topic::check_name;
-use crate::definition::{Location, Slug};
-use crate::document::{Node, NodeKind};
+use crate::customers::contact::message::{MessageOptions, has_preferences_link, subscribe_topics};
+use crate::customers::contact::topic::check_name;
 use crate::feature::Feature;
+use crate::language::action_kind::{ActionKind, Destination};
+use crate::language::definition::{Location, Slug};
+use crate::language::document::{Node, NodeKind};
 use std::collections::BTreeMap;
 
 impl Builder<'_> {

@@ -1,11 +1,11 @@
 //! Compiles durations and points in time.
 
 use super::Builder;
-use crate::definition::{Calendar, Condition, Count, Location, Prose, Span, Transition};
-use crate::expr::Expression;
+use crate::data::reading;
 use crate::feature::Feature;
-use crate::reading;
-use crate::wait::{self, BusinessHours, DateOptions, Local, Wait, WaitKind};
+use crate::language::definition::{Calendar, Condition, Count, Location, Prose, Span, Transition};
+use crate::language::expr::Expression;
+use crate::language::wait::{self, BusinessHours, DateOptions, Local, Wait, WaitKind};
 use jiff::civil;
 use std::collections::BTreeSet;
 
@@ -64,7 +64,7 @@ impl Builder<'_> {
         None
     }
 
-    pub(super) fn exact(&mut self, text: &Prose) -> Option<crate::time::Span> {
+    pub(super) fn exact(&mut self, text: &Prose) -> Option<crate::data::time::Span> {
         self.read(Some(text), wait::exact)
     }
 
@@ -172,7 +172,7 @@ impl Builder<'_> {
             let is_local = local.zone.is_some() || local.weekdays.is_some();
             // Use the date's own time of day, unless `at` overrides it.
             if at.is_none()
-                && let Ok(time) = crate::time::Time::parse(&date.text)
+                && let Ok(time) = crate::data::time::Time::parse(&date.text)
             {
                 if is_local {
                     self.problems.error_with_help(
@@ -191,7 +191,7 @@ impl Builder<'_> {
         if let Some(field) = &c.field {
             let offset = match &c.offset {
                 Some(offset) => self.exact(offset)?,
-                None => crate::time::Span(0),
+                None => crate::data::time::Span(0),
             };
             return Some(WaitKind::Field { field: self.time(field)?, offset, at, zone });
         }

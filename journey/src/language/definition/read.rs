@@ -1,6 +1,6 @@
 //! Reads a document tree into typed values, collecting every problem instead of stopping at the first.
 
-use crate::document::{Key, Node, NodeKind};
+use crate::language::document::{Key, Node, NodeKind};
 use crate::problem::{Code, Problem, Severity, nearest, short};
 
 /// The maximum number of errors, and of warnings, reported for one document.

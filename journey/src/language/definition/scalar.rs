@@ -2,8 +2,8 @@
 
 use super::Calendar;
 use super::read::{Location, Problems, Read, below, key_place, repeated};
-use crate::action_kind::{ActionKind, Destination};
-use crate::document::{Node, NodeKind};
+use crate::language::action_kind::{ActionKind, Destination};
+use crate::language::document::{Node, NodeKind};
 use crate::problem::short;
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use std::borrow::Cow;
@@ -142,7 +142,7 @@ impl Read for Slug {
 impl Read for SignalType {
     fn read(node: &Node, path: &str, problems: &mut Problems) -> Option<Self> {
         let Prose { text, place } = scalar(node, path, "a signal type", problems)?;
-        if !crate::identifier::is_name(&text) {
+        if !crate::data::identifier::is_name(&text) {
             problems.error(
                 &place,
                 format!("`{}` is not a valid signal type; expected 1 to {} letters, digits, `_`, `.` and `-`, like `web.form.submitted`", short(&text), crate::limits::SIGNAL_TYPE_BYTES),

@@ -1,7 +1,7 @@
 //! The scalar values of a split's groups.
 
 use super::read::{Location, Problems, Read};
-use crate::document::{Node, NodeKind};
+use crate::language::document::{Node, NodeKind};
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use std::borrow::Cow;
 

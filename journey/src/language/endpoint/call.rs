@@ -2,10 +2,10 @@
 
 use super::shape::Values;
 use super::{Definition, Input, InputKind, OPERATION, Operation, suggest};
-use crate::action_kind::ActionKind;
-use crate::event::Action;
+use crate::data::value::Value;
+use crate::executions::event::Action;
+use crate::language::action_kind::ActionKind;
 use crate::problem::short;
-use crate::value::Value;
 use std::collections::BTreeMap;
 
 /// An action that has been matched to an endpoint's operation, with its validated inputs.

@@ -2,8 +2,8 @@
 
 use super::call::is_blank;
 use super::{Definition, Input, InputKind, OPERATION};
-use crate::compiled::{Action, Body};
-use crate::value::Value;
+use crate::data::value::Value;
+use crate::language::compiled::{Action, Body};
 
 impl Definition {
     /// The reasons why `action` could never be sent to this endpoint.

@@ -8,10 +8,10 @@ use super::shape::{Piece, Shape, Text, expression};
 use super::{
     Auth, Definition, Encoding, Input, InputKind, MAX_OPERATIONS, OPERATION, Operation, Rules,
 };
-use crate::definition::is_slug;
-use crate::document::{self, Node, NodeKind};
+use crate::data::value::Value;
+use crate::language::definition::is_slug;
+use crate::language::document::{self, Node, NodeKind};
 use crate::problem::short;
-use crate::value::Value;
 use serde::de::DeserializeOwned;
 use std::collections::{BTreeMap, BTreeSet};
 

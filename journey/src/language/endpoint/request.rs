@@ -3,9 +3,9 @@
 
 use super::shape::{Piece, Values};
 use super::{Call, Encoding, Operation};
+use crate::data::value::Value;
+use crate::language::template::url::escape;
 use crate::problem::short;
-use crate::template::url::escape;
-use crate::value::Value;
 
 /// The name under which templates read the action's idempotency key.
 pub(super) const IDEMPOTENCY_KEY: &str = "idempotency_key";

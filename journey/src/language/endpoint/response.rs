@@ -1,9 +1,9 @@
 //! Decides what a response means for the action.
 
 use super::{Call, Rules};
-use crate::expr::{Base, Expression, Miss};
+use crate::data::value::Value;
+use crate::language::expr::{Base, Expression, Miss};
 use crate::problem::short;
-use crate::value::Value;
 use std::time::Duration;
 
 /// The names under which rules read a response.

@@ -1,9 +1,9 @@
 //! The templates that an operation's request is built from.
 
-use crate::expr::{Base, Bindings, Expression, Miss};
+use crate::data::value::Value;
+use crate::language::expr::{Base, Bindings, Expression, Miss};
+use crate::language::template::closing;
 use crate::problem::short;
-use crate::template::closing;
-use crate::value::Value;
 use std::collections::BTreeMap;
 
 /// Text with `{{ expressions }}`.

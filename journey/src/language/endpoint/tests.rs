@@ -1,7 +1,7 @@
 use super::*;
-use crate::action_kind::ActionKind;
-use crate::compile::{Journey, Known};
-use crate::event::Action;
+use crate::executions::event::Action;
+use crate::language::action_kind::ActionKind;
+use crate::language::compile::{Journey, Known};
 use std::sync::Arc;
 
 const CRM: &str = r#"

@@ -122,9 +122,9 @@ pub(super) fn pattern(text: &str) -> Result<Arc<Pattern>, String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::audience::Audience;
-    use crate::compile::{Journey, Known};
-    use crate::marks::{Conditions, Sources};
+    use crate::customers::audience::Audience;
+    use crate::language::compile::{Journey, Known};
+    use crate::reports::marks::{Conditions, Sources};
 
     /// Whether parsing exceeds the allowance. Only 1 MiB of it is left, so that the test need not compile hundreds of patterns.
     fn is_refused(parse: impl FnOnce() -> bool) -> bool {

@@ -6,7 +6,7 @@
 use super::eval::Eval;
 use super::tree::{Macro, MacroKind, Node, Op, Path};
 use super::{Base, Bindings, Expression, Miss, bindings};
-use crate::value::Value;
+use crate::data::value::Value;
 use std::borrow::Cow;
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;

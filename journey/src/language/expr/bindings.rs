@@ -3,10 +3,10 @@
 use super::eval::Eval;
 use super::lower::Lowering;
 use super::{Base, Expression, Miss, Refused, Scope};
-use crate::customer::Customer;
-use crate::signal::Identifier;
-use crate::time::Time;
-use crate::value::Value;
+use crate::customers::customer::Customer;
+use crate::data::signal::Identifier;
+use crate::data::time::Time;
+use crate::data::value::Value;
 use std::collections::BTreeSet;
 
 /// The values that an expression can read, by name.
@@ -54,7 +54,7 @@ impl Expression {
     /// As [`Expression::parse`].
     pub fn parse_with(source: &str, decoders: &'static [Decoder]) -> Result<Expression, Refused> {
         let read = || Expression::read_with(source, Lowering::with_decoders(decoders));
-        crate::compile::on_large_stack(read).unwrap_or_else(|| {
+        crate::language::compile::on_large_stack(read).unwrap_or_else(|| {
             Err(super::refused("could not be parsed because of a bug in Sojourn; please report it"))
         })
     }

@@ -3,8 +3,8 @@
 use super::Expression;
 use super::division::operands;
 use super::tree::{Node, Op};
-use crate::compiled::FactPath;
-use crate::value::Value;
+use crate::data::value::Value;
+use crate::language::compiled::FactPath;
 
 impl Expression {
     /// The constants that `path` is compared with, using `==`, `!=` or `in`.

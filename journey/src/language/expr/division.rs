@@ -5,7 +5,7 @@
 
 use super::functions::Function;
 use super::tree::{Node, Op, Root};
-use crate::value::Value;
+use crate::data::value::Value;
 use std::collections::BTreeSet;
 
 /// The names of the variables that never hold a whole number.

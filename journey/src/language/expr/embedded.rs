@@ -4,8 +4,8 @@
 use super::eval::Eval;
 use super::tree::{Node, Path};
 use super::{Base, Bindings, Expression, Miss, Scope, lookup, lower, split};
-use crate::compiled::FactPath;
-use crate::value::Value;
+use crate::data::value::Value;
+use crate::language::compiled::FactPath;
 use std::borrow::Cow;
 
 /// Liquid's built-in properties, as in `items.size`. A map key with the same name takes precedence.

@@ -2,7 +2,7 @@
 
 use super::tree::{Node, Op};
 use super::{Expression, Refused, refused};
-use crate::value::Value;
+use crate::data::value::Value;
 
 const ONLY_ARITHMETIC: &str = "can only have names, numbers, parentheses and the operators + - * /";
 

@@ -2,10 +2,10 @@
 
 use super::eval::Eval;
 use super::{DecodeError, Decoder, Miss};
-use crate::reading::{self, Rules, Unreadable};
-use crate::time::{Span, Time};
-use crate::value::Value;
-use crate::wait;
+use crate::data::reading::{self, Rules, Unreadable};
+use crate::data::time::{Span, Time};
+use crate::data::value::Value;
+use crate::language::wait;
 use std::borrow::Cow;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -2,8 +2,8 @@
 
 use super::audience::{rewrite_arguments, texts};
 use super::tree::Node;
+use crate::data::time::Span;
 use crate::problem::short;
-use crate::time::Span;
 use cel::common::ast::CallExpr;
 use std::borrow::Cow;
 
@@ -58,7 +58,9 @@ pub(super) fn lower(call: &CallExpr) -> Result<Happened, String> {
 /// Validates the signal type in a call of `function`.
 pub(super) fn signal_type(function: &str, kind: &str) -> Result<String, String> {
     let root = kind.split('.').next().unwrap_or_default();
-    if !crate::identifier::is_name(kind) || crate::limits::RESERVED_APPLICATIONS.contains(&root) {
+    if !crate::data::identifier::is_name(kind)
+        || crate::limits::RESERVED_APPLICATIONS.contains(&root)
+    {
         return Err(format!(
             "calls `{function}` with `{}`, which is not a signal type; write the type out, as in `happened(web.signup)`",
             short(kind)
@@ -69,7 +71,7 @@ pub(super) fn signal_type(function: &str, kind: &str) -> Result<String, String> 
 
 /// Parses the period in a call of `function`.
 pub(super) fn period(function: &str, text: &str) -> Result<Span, String> {
-    let period = crate::wait::exact(text).ok().filter(|span| span.0 > 0);
+    let period = crate::language::wait::exact(text).ok().filter(|span| span.0 > 0);
     period.ok_or_else(|| {
         format!(
             "calls `{function}` with `{}`, which is not a period; expected one such as `90m`, `12h` or `30d`",

@@ -5,9 +5,9 @@
 use super::Miss;
 use super::eval::Out;
 use super::tree::{Node, Op};
-use crate::address::is_blank;
-use crate::reading;
-use crate::value::Value;
+use crate::customers::address::is_blank;
+use crate::data::reading;
+use crate::data::value::Value;
 use std::borrow::Cow;
 
 /// Whether a node has read null from the data.

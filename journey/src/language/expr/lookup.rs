@@ -2,10 +2,10 @@
 
 use super::tree::{Path, Root};
 use super::{Base, Scope};
-use crate::outline::{MOVE, Outline};
-use crate::reading::{self, Rules, ZONE_ATTRIBUTES};
-use crate::signal::Signal;
-use crate::value::Value;
+use crate::data::reading::{self, Rules, ZONE_ATTRIBUTES};
+use crate::data::signal::Signal;
+use crate::data::value::Value;
+use crate::language::outline::{MOVE, Outline};
 use std::borrow::Cow;
 use std::cell::OnceCell;
 use std::collections::BTreeMap;
@@ -114,7 +114,7 @@ fn signal<'a>(scope: &Scope<'a>, signal: &'a Signal, fields: &[String]) -> Optio
 /// Resolves a `customer.…` path. `customer.id` is the key that the customer had when the execution started, even after a
 /// merge. All other fields come from [`Customer::field`].
 ///
-/// [`Customer::field`]: crate::customer::Customer::field
+/// [`Customer::field`]: crate::customers::customer::Customer::field
 fn customer<'a>(scope: &Scope<'a>, fields: &[String]) -> Option<Cow<'a, Value>> {
     let customer = scope.customer;
     let origin = scope.execution.and_then(|e| e.origin.as_deref());

@@ -4,8 +4,8 @@ use super::division::operands;
 use super::eval::Eval;
 use super::tree::{Node, Op};
 use super::{Base, Scope};
-use crate::audience::Measure;
-use crate::value::Value;
+use crate::customers::audience::Measure;
+use crate::data::value::Value;
 
 /// Displayed values are truncated to this many characters.
 const VALUE_CHARS: usize = 120;

@@ -2,8 +2,8 @@
 
 use super::Miss;
 use super::tree::Op;
-use crate::time::{Span, Time};
-use crate::value::Value;
+use crate::data::time::{Span, Time};
+use crate::data::value::Value;
 use std::cmp::Ordering;
 
 fn error(text: impl Into<String>) -> Miss {

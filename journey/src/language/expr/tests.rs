@@ -1,9 +1,9 @@
 //! Table-driven tests of expression evaluation.
 
 use super::*;
-use crate::customer::Attribute;
-use crate::execution::{Fact, Stamp, Status, Visit};
-use crate::signal::Identifier;
+use crate::customers::customer::Attribute;
+use crate::data::signal::Identifier;
+use crate::executions::execution::{Fact, Stamp, Status, Visit};
 use std::collections::BTreeMap;
 
 mod limits;

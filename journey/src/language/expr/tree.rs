@@ -3,8 +3,8 @@
 use super::functions::Function;
 use super::happened::Happened;
 use super::pattern::Pattern;
-use crate::audience::{Key, Measure};
-use crate::value::Value;
+use crate::customers::audience::{Key, Measure};
+use crate::data::value::Value;
 use std::sync::Arc;
 
 #[derive(Debug)]

@@ -4,7 +4,7 @@
 use super::Miss;
 use super::eval::{Eval, Out, size, truth, worse};
 use super::tree::{Macro, MacroKind};
-use crate::value::Value;
+use crate::data::value::Value;
 use std::borrow::Cow;
 use std::collections::BTreeSet;
 

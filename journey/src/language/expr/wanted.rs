@@ -2,8 +2,8 @@
 
 use super::Expression;
 use super::tree::{Node, Op, Path};
-use crate::compiled::FactPath;
-use crate::value::Value;
+use crate::data::value::Value;
+use crate::language::compiled::FactPath;
 
 /// Paths as they are written (`signal.data.form`, `Books.Invoice.Status`), each with a value.
 type Wanted = Vec<(FactPath, Value)>;

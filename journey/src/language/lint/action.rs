@@ -3,9 +3,9 @@
 //! compile.
 
 use super::actions;
-use crate::action_kind::ActionKind;
-use crate::compiled::{Action, Body, Compiled};
-use crate::definition::{self, Problems};
+use crate::language::action_kind::ActionKind;
+use crate::language::compiled::{Action, Body, Compiled};
+use crate::language::definition::{self, Problems};
 use crate::problem::{Code, nearest, short};
 
 pub(super) fn lint(definition: &definition::Journey, compiled: &Compiled, problems: &mut Problems) {

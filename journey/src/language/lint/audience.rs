@@ -1,9 +1,9 @@
 //! Finds conditions that wait for `in_audience` to change. Joining or leaving an audience does not
 //! re-evaluate them.
 
-use crate::compiled::{Compiled, Trigger};
-use crate::definition::{self, Problems};
-use crate::expr::Expression;
+use crate::language::compiled::{Compiled, Trigger};
+use crate::language::definition::{self, Problems};
+use crate::language::expr::Expression;
 
 const NOT_WOKEN: &str =
     "this condition is not evaluated again when the customer joins or leaves the audience";

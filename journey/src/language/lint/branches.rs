@@ -1,11 +1,11 @@
 //! Finds branches that leave some customers with nowhere to go, and transitions that `otherwise` pre-empts.
 
-use crate::compiled::{Compiled, Stage, Transition, Trigger};
-use crate::customer::Customer;
-use crate::definition::{self, Problems};
-use crate::expr::{Miss, Scope};
-use crate::signal::Identifier;
-use crate::time::Time;
+use crate::customers::customer::Customer;
+use crate::data::signal::Identifier;
+use crate::data::time::Time;
+use crate::language::compiled::{Compiled, Stage, Transition, Trigger};
+use crate::language::definition::{self, Problems};
+use crate::language::expr::{Miss, Scope};
 
 pub(super) fn lint(definition: &definition::Journey, compiled: &Compiled, problems: &mut Problems) {
     for (written, stage) in definition.stages.iter().zip(&compiled.stages) {

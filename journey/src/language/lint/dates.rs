@@ -1,12 +1,12 @@
 //! Finds fixed dates that have already passed.
 
-use crate::compiled::{Compiled, Trigger};
-use crate::customer::Customer;
-use crate::definition::{self, Problems};
-use crate::expr::Scope;
-use crate::signal::Identifier;
-use crate::time::Time;
-use crate::wait::Wait;
+use crate::customers::customer::Customer;
+use crate::data::signal::Identifier;
+use crate::data::time::Time;
+use crate::language::compiled::{Compiled, Trigger};
+use crate::language::definition::{self, Problems};
+use crate::language::expr::Scope;
+use crate::language::wait::Wait;
 
 pub(crate) fn lint(
     definition: &definition::Journey,

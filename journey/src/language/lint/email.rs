@@ -2,15 +2,15 @@
 //! links, and marketing emails without an unsubscribe link.
 
 use super::actions;
-use crate::action_kind::Destination;
-use crate::compile::Known;
-use crate::compiled::{Action, Body, Compiled};
-use crate::contact::broken_links::{self, BrokenLink};
-use crate::contact::message::{PREFERENCES, UNSUBSCRIBE, has_unsubscribe_link};
-use crate::contact::reader::Wording;
-use crate::definition::{self, Problems};
+use crate::customers::contact::broken_links::{self, BrokenLink};
+use crate::customers::contact::message::{PREFERENCES, UNSUBSCRIBE, has_unsubscribe_link};
+use crate::customers::contact::reader::Wording;
+use crate::data::value::Value;
+use crate::language::action_kind::Destination;
+use crate::language::compile::Known;
+use crate::language::compiled::{Action, Body, Compiled};
+use crate::language::definition::{self, Problems};
 use crate::problem::short;
-use crate::value::Value;
 
 pub(crate) fn lint(
     definition: &definition::Journey,

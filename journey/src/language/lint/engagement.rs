@@ -1,10 +1,10 @@
 //! Finds rules that wait for an email open or click without saying which email, so that any email
 //! would trigger them.
 
-use crate::action_kind::Destination;
-use crate::compiled::{Compiled, Trigger};
-use crate::definition::{self, Location, Problems};
-use crate::expr::Expression;
+use crate::language::action_kind::Destination;
+use crate::language::compiled::{Compiled, Trigger};
+use crate::language::definition::{self, Location, Problems};
+use crate::language::expr::Expression;
 
 const SIGNALS: [&str; 2] = ["email.opened", "email.clicked"];
 /// The fields of open and click signals that tell emails apart.

@@ -1,9 +1,9 @@
 //! Finds unreachable stages, dead ends, loops that never wait, and deadlines that lead to their own stage.
 
-use crate::compiled::{Compiled, Stage, Trigger};
-use crate::definition::{self, Problems};
+use crate::data::value::Value;
+use crate::language::compiled::{Compiled, Stage, Trigger};
+use crate::language::definition::{self, Problems};
 use crate::problem::Code;
-use crate::value::Value;
 
 pub(super) fn lint(definition: &definition::Journey, compiled: &Compiled, problems: &mut Problems) {
     unreachable(definition, compiled, problems);

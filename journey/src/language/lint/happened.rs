@@ -1,8 +1,8 @@
 //! Finds uses of `happened` that do not do what they seem to.
 
-use crate::compiled::{Compiled, Trigger};
-use crate::definition::{self, Location, Problems};
-use crate::expr::Expression;
+use crate::language::compiled::{Compiled, Trigger};
+use crate::language::definition::{self, Location, Problems};
+use crate::language::expr::Expression;
 
 pub(super) fn lint(definition: &definition::Journey, compiled: &Compiled, problems: &mut Problems) {
     if compiled.happened.is_empty() {

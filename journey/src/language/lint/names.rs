@@ -3,13 +3,13 @@
 //! visits every expression, so it also reports divisions that may drop a fraction.
 
 use super::{actions, templates};
-use crate::compiled::{Compiled, FactPath, Trigger};
-use crate::definition::{self, Condition, Location, Problems};
-use crate::execution::ROUND;
-use crate::expr::Expression;
-use crate::place::Place;
+use crate::executions::execution::ROUND;
+use crate::language::compiled::{Compiled, FactPath, Trigger};
+use crate::language::definition::{self, Condition, Location, Problems};
+use crate::language::expr::Expression;
+use crate::language::place::Place;
+use crate::language::wait::Wait;
 use crate::problem::nearest;
-use crate::wait::Wait;
 use std::collections::{BTreeMap, BTreeSet};
 
 pub(super) fn lint(definition: &definition::Journey, compiled: &Compiled, problems: &mut Problems) {
@@ -171,7 +171,11 @@ impl<'a> Names<'a> {
         }
     }
 
-    fn transition(&mut self, written: &definition::Transition, way: &crate::compiled::Transition) {
+    fn transition(
+        &mut self,
+        written: &definition::Transition,
+        way: &crate::language::compiled::Transition,
+    ) {
         self.both(&written.place, [(&written.where_, &way.where_), (&written.when, &way.when)]);
         let kept = written.keep.iter().flat_map(|pairs| &pairs.0);
         for ((_, written), (_, value)) in kept.zip(&way.keep) {

@@ -1,10 +1,10 @@
 //! Finds rules and transitions that an earlier one always pre-empts.
 
-use crate::compiled::{Compiled, Stage, Trigger};
-use crate::definition::{self, Location, Problems};
-use crate::expr::Expression;
-use crate::time::Span;
-use crate::value::Value;
+use crate::data::time::Span;
+use crate::data::value::Value;
+use crate::language::compiled::{Compiled, Stage, Trigger};
+use crate::language::definition::{self, Location, Problems};
+use crate::language::expr::Expression;
 
 pub(super) fn lint(definition: &definition::Journey, compiled: &Compiled, problems: &mut Problems) {
     entries(definition, compiled, problems);

@@ -1,14 +1,14 @@
 //! Warns of signal types, fields and customer attributes that the workspace has never received, and of text that is
 //! compared with a number.
 
-use crate::action_kind::Destination;
-use crate::compiled::{Body, Compiled, FactPath};
-use crate::contact::consent::{RESUBSCRIBED_AT, UNSUBSCRIBED};
-use crate::definition::{Location, Problems};
-use crate::expr::Expression;
-use crate::reading::sources_of;
-use crate::seen::{DEPTH, Fields, Seen, is_built_in};
-use crate::value::Value;
+use crate::customers::contact::consent::{RESUBSCRIBED_AT, UNSUBSCRIBED};
+use crate::data::reading::sources_of;
+use crate::data::value::Value;
+use crate::language::action_kind::Destination;
+use crate::language::compiled::{Body, Compiled, FactPath};
+use crate::language::definition::{Location, Problems};
+use crate::language::expr::Expression;
+use crate::language::seen::{DEPTH, Fields, Seen, is_built_in};
 use std::collections::BTreeSet;
 
 /// The most attributes that are reported for one audience or template.

@@ -2,9 +2,9 @@
 //! that can never work is an error, because it would never fire or would raise an incident in every execution.
 
 use super::templates;
-use crate::compiled::{Action, Compiled, FactPath, Stage, Transition, Trigger};
-use crate::definition::{self, Location, Problems};
-use crate::expr::Expression;
+use crate::language::compiled::{Action, Compiled, FactPath, Stage, Transition, Trigger};
+use crate::language::definition::{self, Location, Problems};
+use crate::language::expr::Expression;
 
 pub(super) fn lint(definition: &definition::Journey, compiled: &Compiled, problems: &mut Problems) {
     let mut lint = Signals { problems };
@@ -57,7 +57,7 @@ impl Signals<'_> {
     fn escalations(
         &mut self,
         written: Option<&definition::Several<definition::Deadline>>,
-        deadlines: &[crate::compiled::Deadline],
+        deadlines: &[crate::language::compiled::Deadline],
     ) {
         let written = written.iter().flat_map(|several| &several.0);
         for (written, deadline) in written.zip(deadlines) {

@@ -1,8 +1,8 @@
 //! Finds splits that lead back to themselves, and groups that cannot reach the goal.
 
 use super::flow::{next, reachable};
-use crate::compiled::{Compiled, Stage};
-use crate::definition::{self, Problems};
+use crate::language::compiled::{Compiled, Stage};
+use crate::language::definition::{self, Problems};
 
 pub(super) fn lint(definition: &definition::Journey, compiled: &Compiled, problems: &mut Problems) {
     for (number, (written, stage)) in definition.stages.iter().zip(&compiled.stages).enumerate() {

@@ -1,9 +1,9 @@
 //! Finds inactivity waits that a single signal cancels permanently, leaving the customer stuck in
 //! the stage.
 
-use crate::compiled::{Compiled, Stage, Transition, Trigger};
-use crate::definition::{self, Problems};
-use crate::expr::Expression;
+use crate::language::compiled::{Compiled, Stage, Transition, Trigger};
+use crate::language::definition::{self, Problems};
+use crate::language::expr::Expression;
 
 pub(super) fn lint(definition: &definition::Journey, compiled: &Compiled, problems: &mut Problems) {
     // A journey deadline moves every execution, or ends it.

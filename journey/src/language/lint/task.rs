@@ -1,12 +1,12 @@
 //! Finds conditions that test a task's result for a value that is not among its outcomes, and results that share a name.
 
-use crate::action_kind::Destination;
-use crate::compiled::{Action, Body, Compiled};
-use crate::definition::{self, Problems};
-use crate::place::{Part, Place};
+use crate::data::value::Value;
+use crate::executions::task::OUTCOMES;
+use crate::language::action_kind::Destination;
+use crate::language::compiled::{Action, Body, Compiled};
+use crate::language::definition::{self, Problems};
+use crate::language::place::{Part, Place};
 use crate::problem::short;
-use crate::task::OUTCOMES;
-use crate::value::Value;
 use std::collections::BTreeMap;
 
 pub(super) fn lint(definition: &definition::Journey, compiled: &Compiled, problems: &mut Problems) {

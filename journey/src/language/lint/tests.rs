@@ -1,6 +1,6 @@
 //! Table-driven tests of lint findings.
 
-use crate::compile::{Journey, Known};
+use crate::language::compile::{Journey, Known};
 use crate::problem::Severity;
 
 /// The problems reported for a journey, given its source after the `journey:` line.

@@ -59,7 +59,7 @@ impl From<OverBudget> for String {
     }
 }
 
-impl From<OverBudget> for crate::expr::Miss {
+impl From<OverBudget> for crate::language::expr::Miss {
     fn from(over: OverBudget) -> Self {
         Self::Error(over.into())
     }

@@ -2,7 +2,7 @@
 
 use super::html::{self, Token};
 use super::{CLOSE, Marked, OPEN, Template, url};
-use crate::contact::broken_links::{BrokenLink, REPORTED};
+use crate::customers::contact::broken_links::{BrokenLink, REPORTED};
 use crate::problem::short;
 use std::collections::BTreeSet;
 

@@ -1,9 +1,9 @@
 //! Chooses the language and time zone of a message: the customer's, then the journey's, then the workspace's.
 
-use crate::customer::Customer;
-use crate::expr::Base;
-use crate::reading;
-use crate::value::Value;
+use crate::customers::customer::Customer;
+use crate::data::reading;
+use crate::data::value::Value;
+use crate::language::expr::Base;
 use jiff::tz::TimeZone;
 
 /// The attributes that name a customer's language, in order of precedence.

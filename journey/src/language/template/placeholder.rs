@@ -2,8 +2,8 @@
 
 use super::Budget;
 use super::liquid::BYTES_PER_STEP;
-use crate::expr::{Base, Expression, Miss, Scope};
-use crate::value::Value;
+use crate::data::value::Value;
+use crate::language::expr::{Base, Expression, Miss, Scope};
 
 #[derive(Debug)]
 pub(crate) struct Placeholder {

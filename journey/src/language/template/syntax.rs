@@ -2,7 +2,7 @@
 
 use super::placeholder::Placeholder;
 use super::{Content, Piece, Template, closing, foreign, liquid};
-use crate::expr::{Expression, Refused};
+use crate::language::expr::{Expression, Refused};
 
 /// The syntax of a template. Stored templates keep the syntax that they were saved with.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
@@ -38,8 +38,9 @@ impl Template {
     /// The template is invalid, or calls `happened` or `in_audience`. Customer records track only
     /// the signal types that journeys use, so `happened` would wrongly be false for other types.
     pub fn parse_with(source: &str, syntax: Syntax, slots: &[&str]) -> Result<Template, Refused> {
-        let read = crate::compile::on_large_stack(|| Template::read(source, syntax, slots))
-            .ok_or_else(|| {
+        let read =
+            crate::language::compile::on_large_stack(|| Template::read(source, syntax, slots))
+                .ok_or_else(|| {
                 unplaced("could not be parsed because of a bug in Sojourn; please report it")
             })??;
         let asks_record = |e: &&Expression| !e.happened().is_empty() || !e.audiences().is_empty();

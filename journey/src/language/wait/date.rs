@@ -1,10 +1,10 @@
 //! The date of an `at` transition that has its own `zone` or `weekdays`.
 
 use super::{Local, local};
-use crate::address::is_blank;
-use crate::compiled::Transition;
-use crate::expr::{Base, Expression, Miss, Scope};
-use crate::time::Time;
+use crate::customers::address::is_blank;
+use crate::data::time::Time;
+use crate::language::compiled::Transition;
+use crate::language::expr::{Base, Expression, Miss, Scope};
 use jiff::tz::TimeZone;
 
 /// The `zone` and `weekdays` beside an `at`.

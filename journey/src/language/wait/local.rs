@@ -2,9 +2,9 @@
 //! weekdays on which it may end.
 
 use super::{beyond, instant};
-use crate::expr::{Base, Expression, Miss, Scope};
-use crate::reading::zone_or_offset;
-use crate::time::Time;
+use crate::data::reading::zone_or_offset;
+use crate::data::time::Time;
+use crate::language::expr::{Base, Expression, Miss, Scope};
 use jiff::civil::DateTime;
 use jiff::tz::TimeZone;
 

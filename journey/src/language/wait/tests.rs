@@ -1,9 +1,9 @@
 //! Tests of the times that waits compute.
 
 use super::*;
-use crate::customer::Customer;
-use crate::signal::Identifier;
-use crate::value::Value;
+use crate::customers::customer::Customer;
+use crate::data::signal::Identifier;
+use crate::data::value::Value;
 use std::collections::BTreeMap;
 
 fn due(kind: WaitKind, from: &str) -> String {
@@ -12,7 +12,7 @@ fn due(kind: WaitKind, from: &str) -> String {
         identifiers: vec![],
         attributes: BTreeMap::from([(
             "birthday".to_owned(),
-            crate::customer::Attribute {
+            crate::customers::customer::Attribute {
                 value: Value::String("2026-05-01".to_owned()),
                 occurred: Time(0),
             },

@@ -1,7 +1,7 @@
 //! Parses durations.
 
 use super::LONGEST;
-use crate::time::Span;
+use crate::data::time::Span;
 
 /// Reads an exact span: whole numbers with `s`, `m`, `h`, `d`, `w`, from large to small: `90s`, `1d12h`.
 ///

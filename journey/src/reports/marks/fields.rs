@@ -1,6 +1,6 @@
 //! Reads single fields of a signal's data. A field's name has dots between its levels, and a key may contain dots too.
 
-use crate::value::Value;
+use crate::data::value::Value;
 use serde::de::{
     DeserializeSeed, Deserializer, Error as _, IgnoredAny, MapAccess, SeqAccess, Visitor,
 };

@@ -1,7 +1,7 @@
 //! Stores durations individually, which gives exact statistics for runs that fit in memory.
 
 use super::Distribution;
-use crate::time::Span;
+use crate::data::time::Span;
 
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Durations {

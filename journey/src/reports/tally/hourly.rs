@@ -5,12 +5,12 @@
 
 use super::messages::action_numbered;
 use super::{Engagement, Standing};
-use crate::action_kind::Destination;
-use crate::event::{ActionOutcome, Event, EventKind};
-use crate::execution::Execution;
-use crate::reason::Reason;
-use crate::split::CONVERTED;
-use crate::time::Time;
+use crate::data::reason::Reason;
+use crate::data::time::Time;
+use crate::executions::event::{ActionOutcome, Event, EventKind};
+use crate::executions::execution::Execution;
+use crate::executions::split::CONVERTED;
+use crate::language::action_kind::Destination;
 use std::collections::BTreeMap;
 
 /// An hour in microseconds.

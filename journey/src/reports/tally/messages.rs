@@ -1,16 +1,16 @@
 //! Counts the results of each message action: sent, opened, clicked, skipped and failed.
 
 use super::{Distribution, Standing, Tally};
-use crate::action_kind::Destination;
-use crate::activity::Activity;
-use crate::broadcast;
-use crate::contact::message::action_at;
-use crate::event::{Action, ActionOutcome, Event, EventKind};
-use crate::execution::Execution;
-use crate::plan::Catalog;
-use crate::reason::Reason;
-use crate::signal::{FEEDBACK, Signal};
-use crate::value::Value;
+use crate::customers::activity::Activity;
+use crate::customers::broadcast;
+use crate::customers::contact::message::action_at;
+use crate::customers::plan::Catalog;
+use crate::data::reason::Reason;
+use crate::data::signal::{FEEDBACK, Signal};
+use crate::data::value::Value;
+use crate::executions::event::{Action, ActionOutcome, Event, EventKind};
+use crate::executions::execution::Execution;
+use crate::language::action_kind::Destination;
 use xxhash_rust::xxh3::xxh3_64;
 
 /// The counts of one action.

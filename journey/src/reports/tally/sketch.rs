@@ -94,8 +94,8 @@ impl Sketch {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::tally::Durations;
-    use crate::time::Span;
+    use crate::data::time::Span;
+    use crate::reports::tally::Durations;
 
     #[test]
     fn a_quantile_is_within_its_accuracy_of_the_true_value() {

@@ -1,10 +1,10 @@
 //! Counts the customers and goals of each group of a split, under the version that assigned the group.
 
 use super::{Distribution, Tally};
-use crate::customer::Customer;
-use crate::event::{Event, EventKind};
-use crate::execution::Execution;
-use crate::split::Assigned;
+use crate::customers::customer::Customer;
+use crate::executions::event::{Event, EventKind};
+use crate::executions::execution::Execution;
+use crate::executions::split::Assigned;
 use std::collections::BTreeMap;
 
 /// The counts of one split.

@@ -2,10 +2,10 @@
 //! time.
 
 use super::{Notice, Simulation};
-use crate::audience::{Audience, Audiences};
-use crate::signal::Identifier;
-use crate::time::Time;
-use crate::turn::Input;
+use crate::customers::audience::{Audience, Audiences};
+use crate::customers::turn::Input;
+use crate::data::signal::Identifier;
+use crate::data::time::Time;
 use std::sync::Arc;
 
 impl Simulation<'_> {

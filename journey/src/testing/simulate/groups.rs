@@ -1,9 +1,9 @@
 //! Lets a test force its customers into particular split groups.
 
 use super::Simulation;
-use crate::customer::Customer;
+use crate::customers::customer::Customer;
+use crate::executions::split::Assigned;
 use crate::problem::short;
-use crate::split::Assigned;
 use std::sync::Arc;
 
 impl Simulation<'_> {

@@ -1,12 +1,12 @@
 //! A simulation's catalog, in which the latest version of every journey is live.
 
-use crate::activity::Watchers;
-use crate::audience::{self, Audience, Audiences, DateEntries, Saved};
-use crate::compiled::Compiled;
+use crate::customers::activity::Watchers;
+use crate::customers::audience::{self, Audience, Audiences, DateEntries, Saved};
+use crate::customers::plan::{Catalog, DateCounters, JourneyState, TypeIndex};
+use crate::customers::waiting::Pause;
+use crate::data::time::Time;
+use crate::language::compiled::Compiled;
 use crate::linking::Settings;
-use crate::plan::{Catalog, DateCounters, JourneyState, TypeIndex};
-use crate::time::Time;
-use crate::waiting::Pause;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 

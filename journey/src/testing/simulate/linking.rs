@@ -1,15 +1,15 @@
 //! Links identifiers in a simulation, with the rules and in the order that a server uses.
 
 use super::Simulation;
-use crate::adoption::{Merge, Position, adopt, settle};
-use crate::audience::{Cause, Memberships};
-use crate::customer::Customer;
-use crate::decide::Input;
-use crate::event::By;
+use crate::customers::adoption::{Merge, Position, adopt, settle};
+use crate::customers::audience::{Cause, Memberships};
+use crate::customers::customer::Customer;
+use crate::customers::turn::Changes;
+use crate::data::signal::{Identifier, Signal};
+use crate::executions::decide::Input;
+use crate::executions::event::By;
 use crate::feature::Feature;
 use crate::linking::{Conflict, Link, LinkCause, Route, Settings, exceeds_limits};
-use crate::signal::{Identifier, Signal};
-use crate::turn::Changes;
 use std::sync::Arc;
 
 impl Simulation<'_> {

@@ -2,19 +2,19 @@
 //! server, and the outbox records what was sent to whom.
 
 use super::{FIRED_AT_ONCE, Key, SIMULATED, Simulation};
-use crate::action_kind::Destination;
-use crate::contact::message::Standing;
-use crate::contact::queue::Position;
-use crate::contact::screen::{Audience, Screen, Screened, channel};
-use crate::contact::topic::{Topic, skip_reason};
-use crate::contact::{ContactPolicy, Verdict};
-use crate::customer::Customer;
-use crate::decide::AttemptResult;
-use crate::event::Action;
-use crate::owed::ready;
-use crate::reading;
-use crate::signal::Identifier;
-use crate::time::Time;
+use crate::customers::contact::message::Standing;
+use crate::customers::contact::queue::Position;
+use crate::customers::contact::screen::{Audience, Screen, Screened, channel};
+use crate::customers::contact::topic::{Topic, skip_reason};
+use crate::customers::contact::{ContactPolicy, Verdict};
+use crate::customers::customer::Customer;
+use crate::data::reading;
+use crate::data::signal::Identifier;
+use crate::data::time::Time;
+use crate::executions::decide::AttemptResult;
+use crate::executions::event::Action;
+use crate::executions::owed::ready;
+use crate::language::action_kind::Destination;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A message that was sent or withdrawn.

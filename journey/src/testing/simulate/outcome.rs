@@ -1,12 +1,12 @@
 //! A simulation's results, and the key that identifies its executions.
 
-use crate::event::Action;
-use crate::execution::Execution;
-use crate::identifier::ExecutionId;
-use crate::receipt::Fate;
-use crate::signal::{Identifier, Signal};
-use crate::time::Time;
-use crate::turn::{DecisionPart, ExecutionKey};
+use crate::customers::turn::{DecisionPart, ExecutionKey};
+use crate::data::identifier::ExecutionId;
+use crate::data::signal::{Identifier, Signal};
+use crate::data::time::Time;
+use crate::executions::event::Action;
+use crate::executions::execution::Execution;
+use crate::executions::receipt::Fate;
 
 /// Identifies an execution. Timers that are due at the same time fire in key order.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]

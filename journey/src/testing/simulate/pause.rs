@@ -1,10 +1,10 @@
 //! Pauses and activates the journeys of a simulation.
 
 use super::{Key, Simulation};
-use crate::decide::Moment;
-use crate::signal::Identifier;
-use crate::turn::{ExecutionKey, Input};
-use crate::waiting::{can_release, is_catching_up};
+use crate::customers::turn::{ExecutionKey, Input};
+use crate::customers::waiting::{can_release, is_catching_up};
+use crate::data::signal::Identifier;
+use crate::executions::decide::Moment;
 
 impl Simulation<'_> {
     /// Pauses a journey, so that its signals, timers and entries wait.

@@ -1,14 +1,14 @@
 //! The state of one simulated customer, including what a server would read from history.
 
 use super::{PartOutcome, Simulation};
-use crate::activity::{Activity, Collector, Occurrences, Summary};
-use crate::audience::Fill;
-use crate::customer::Customer;
-use crate::execution::Execution;
+use crate::customers::activity::{Activity, Collector, Occurrences, Summary};
+use crate::customers::audience::Fill;
+use crate::customers::customer::Customer;
+use crate::customers::turn::ExecutionKey;
+use crate::data::signal::{Identifier, Signal};
+use crate::data::time::Time;
+use crate::executions::execution::Execution;
 use crate::feature::Feature;
-use crate::signal::{Identifier, Signal};
-use crate::time::Time;
-use crate::turn::ExecutionKey;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use xxhash_rust::xxh3::Xxh3;
@@ -115,7 +115,7 @@ impl Simulation<'_> {
         let keeps_data = self.timelines.is_some();
         let record = self.record_mut(key);
         record.receipts.insert(id_hash(signal), parts.to_vec());
-        if !crate::notice::is_internal(&signal.kind) {
+        if !crate::customers::notice::is_internal(&signal.kind) {
             (record.activity).record(&signal.kind, Occurrences::at(occurred));
             (record.signals).extend(keeps_data.then(|| (occurred, signal.clone())));
         }

@@ -2,14 +2,14 @@
 //! simulated results.
 
 use super::{Happened, Key, Recorded, SIMULATED, Simulation};
-use crate::decide::{self, AttemptResult, Moment};
-use crate::event::EventKind;
-use crate::evolve::evolve;
-use crate::execution::Execution;
-use crate::owed::{next_due, owes_release};
-use crate::plan::Catalog;
-use crate::signal::{Identifier, Signal};
-use crate::turn::{Changes, ExecutionKey, Input};
+use crate::customers::plan::Catalog;
+use crate::customers::turn::{Changes, ExecutionKey, Input};
+use crate::data::signal::{Identifier, Signal};
+use crate::executions::decide::{self, AttemptResult, Moment};
+use crate::executions::event::EventKind;
+use crate::executions::evolve::evolve;
+use crate::executions::execution::Execution;
+use crate::executions::owed::{next_due, owes_release};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 

@@ -1,13 +1,13 @@
-//! Runs a customer's [turn](crate::turn) in a simulation, where all the data that it needs is in memory.
+//! Runs a customer's [turn](crate::customers::turn) in a simulation, where all the data that it needs is in memory.
 
 use super::{Notice, PartOutcome, SignalOutcome, Simulation};
-use crate::decide::{Gate, Moment, Refusal};
-use crate::plan::Catalog;
-use crate::signal::Identifier;
-use crate::turn::{
+use crate::customers::plan::Catalog;
+use crate::customers::turn::{
     self, Context, DecisionPart, Delivery, Fetched, Input, Need, Outcome, Prepared, Question,
     Record, Replay, Reservation, Turn,
 };
+use crate::data::signal::Identifier;
+use crate::executions::decide::{Gate, Moment, Refusal};
 
 impl Simulation<'_> {
     /// Processes an input, after any overdue timers that must precede it. Then resolves the new

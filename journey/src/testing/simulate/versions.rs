@@ -1,14 +1,14 @@
 //! Publishes versions and migrates executions in a simulation.
 
 use super::{Key, Simulation};
-use crate::compiled::Compiled;
-use crate::customer::Customer;
-use crate::decide::{Command, CommandKind, Refusal};
-use crate::event::Event;
-use crate::execution::Execution;
-use crate::migration::{Backfill, Filled, Migration};
-use crate::signal::Signal;
-use crate::turn::MigrationTarget;
+use crate::customers::customer::Customer;
+use crate::customers::turn::MigrationTarget;
+use crate::data::signal::Signal;
+use crate::executions::decide::{Command, CommandKind, Refusal};
+use crate::executions::event::Event;
+use crate::executions::execution::Execution;
+use crate::executions::migration::{Backfill, Filled, Migration};
+use crate::language::compiled::Compiled;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 

@@ -1,10 +1,10 @@
 //! Lets a caller observe a simulation's events and stop it.
 
 use super::{Key, Recorded};
-use crate::customer::Customer;
-use crate::decide::Input;
-use crate::event::Event;
-use crate::execution::Execution;
+use crate::customers::customer::Customer;
+use crate::executions::decide::Input;
+use crate::executions::event::Event;
+use crate::executions::execution::Execution;
 use std::rc::Rc;
 
 /// An event with its context, as passed to a [`Watcher`].

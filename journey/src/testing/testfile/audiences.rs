@@ -3,11 +3,11 @@
 use super::form::{File, Step};
 use super::setting::Load;
 use super::{TestRun, problem};
-use crate::audience::Audience;
-use crate::compiled::Compiled;
-use crate::document::Written;
+use crate::customers::audience::Audience;
+use crate::data::value::Value;
+use crate::language::compiled::Compiled;
+use crate::language::document::Written;
 use crate::problem::{Problem, Severity, short};
-use crate::value::Value;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 

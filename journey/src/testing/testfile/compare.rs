@@ -2,12 +2,12 @@
 
 use super::form::{Expect, Step};
 use super::{Did, TestRun, span, time};
-use crate::document::Written;
-use crate::execution::Execution;
-use crate::owed::next_due;
-use crate::simulate::Key;
-use crate::value::Value;
-use crate::why::{Waiting, past, why};
+use crate::data::value::Value;
+use crate::executions::execution::Execution;
+use crate::executions::owed::next_due;
+use crate::executions::why::{Waiting, past, why};
+use crate::language::document::Written;
+use crate::testing::simulate::Key;
 use std::collections::BTreeMap;
 
 impl TestRun<'_> {

@@ -1,11 +1,11 @@
 //! Parses a test file, recording the location of each step.
 
 use super::problem;
-use crate::contact::ContactPolicy;
-use crate::document::{self, Written};
+use crate::customers::contact::ContactPolicy;
+use crate::data::signal::Identifier;
+use crate::language::document::{self, Written};
 use crate::linking::Settings;
 use crate::problem::Problem;
-use crate::signal::Identifier;
 use serde::{Deserialize, Serialize};
 use serde_saphyr::Spanned;
 use std::collections::BTreeMap;

@@ -4,12 +4,12 @@ use super::form::{Expect, Step};
 use super::trial::TrialDecision;
 use super::write::Fields;
 use super::{Did, TestRun};
-use crate::event::EventKind;
-use crate::execution::{Execution, Status};
-use crate::owed::next_due;
-use crate::simulate::Key;
-use crate::time::Time;
-use crate::value::Value;
+use crate::data::time::Time;
+use crate::data::value::Value;
+use crate::executions::event::EventKind;
+use crate::executions::execution::{Execution, Status};
+use crate::executions::owed::next_due;
+use crate::testing::simulate::Key;
 use serde_json::{Map, Value as Json};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -108,7 +108,7 @@ fn named<'a>(
     state: &'a Execution,
     entries: &'a [TrialDecision],
     expected: Option<&'a Expect>,
-) -> (Named<'a, Value>, Named<'a, crate::execution::Fact>, Named<'a, Value>) {
+) -> (Named<'a, Value>, Named<'a, crate::executions::execution::Fact>, Named<'a, Value>) {
     let key = Key::of(state);
     let mut vars: BTreeSet<&String> = entries
         .iter()

@@ -3,9 +3,9 @@
 use super::form::{Expect, ExpectedMessage};
 use super::write::Fields;
 use super::{Did, TestRun};
-use crate::event::Action;
-use crate::simulate::Message;
-use crate::value::Value;
+use crate::data::value::Value;
+use crate::executions::event::Action;
+use crate::testing::simulate::Message;
 use serde_json::json;
 
 /// The key (`sent` or `withdrawn`), the expected messages and the actual messages.

@@ -2,16 +2,16 @@
 
 use super::TestRun;
 use super::form::Step;
-use crate::audience::{Audiences, Saved, notice_of};
-use crate::compiled::{CompiledEntry, FactPath, Reentry};
-use crate::execution::{Execution, Timer};
-use crate::expr::Expression;
+use crate::customers::audience::{Audiences, Saved, notice_of};
+use crate::customers::notice::is_internal;
+use crate::data::time::Time;
+use crate::data::value::Value;
+use crate::executions::execution::{Execution, Timer};
+use crate::executions::why::{Waiting, past, why};
+use crate::language::compiled::{CompiledEntry, FactPath, Reentry};
+use crate::language::expr::Expression;
 use crate::limits::RESERVED_APPLICATIONS;
-use crate::notice::is_internal;
-use crate::simulate::{Key, Recorded};
-use crate::time::Time;
-use crate::value::Value;
-use crate::why::{Waiting, past, why};
+use crate::testing::simulate::{Key, Recorded};
 use std::collections::BTreeMap;
 
 /// The type that is suggested for a signal that only sets attributes.
@@ -199,7 +199,7 @@ impl TestRun<'_> {
         signals.replace_internal(self.simulation.audiences(), &self.compiled.entry);
         next.signals = signals.0;
         // A test cannot send a notice or a date signal.
-        next.signals.retain(|s| !crate::notice::is_internal(&s.kind));
+        next.signals.retain(|s| !crate::customers::notice::is_internal(&s.kind));
         Ok(next)
     }
 

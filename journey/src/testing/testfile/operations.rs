@@ -2,9 +2,9 @@
 
 use super::form::{Migrate, Step};
 use super::{TestRun, identifiers, time};
-use crate::migration::Migration;
-use crate::signal::Identifier;
-use crate::simulate::Key;
+use crate::data::signal::Identifier;
+use crate::executions::migration::Migration;
+use crate::testing::simulate::Key;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 

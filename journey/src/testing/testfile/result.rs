@@ -2,13 +2,13 @@
 
 use super::form::{ActionEnd, Step};
 use super::{BY_THE_TEST, TestRun};
-use crate::decide::{AttemptResult, Command, CommandKind, Input};
-use crate::event::Action;
-use crate::execution::Owed;
+use crate::data::value::Value;
+use crate::executions::decide::{AttemptResult, Command, CommandKind, Input};
+use crate::executions::event::Action;
+use crate::executions::execution::Owed;
+use crate::executions::task::Task;
 use crate::problem::short;
-use crate::simulate::Key;
-use crate::task::Task;
-use crate::value::Value;
+use crate::testing::simulate::Key;
 
 /// The action's number, if `input` is a failure that the test itself supplied.
 pub(super) fn failed_by_test(input: &Input<'_>) -> Option<u64> {

@@ -4,10 +4,10 @@
 use super::audiences::{self, Supply};
 use super::form::{File, Test};
 use super::problem;
-use crate::audience::Audience;
-use crate::compile::{Journey, Known};
-use crate::compiled::Compiled;
-use crate::contact::ContactPolicy;
+use crate::customers::audience::Audience;
+use crate::customers::contact::ContactPolicy;
+use crate::language::compile::{Journey, Known};
+use crate::language::compiled::Compiled;
 use crate::linking::Settings;
 use crate::problem::{Problem, Severity, short};
 use std::collections::BTreeMap;

@@ -145,7 +145,7 @@ fn scalar(text: &str) -> String {
         && !text.ends_with(' ')
         && text.chars().all(plain)
         && !OTHERS.contains(&text.to_ascii_lowercase().as_str());
-    if word || crate::wait::exact(text).is_ok_and(|span| span.0 >= 0) {
+    if word || crate::language::wait::exact(text).is_ok_and(|span| span.0 >= 0) {
         return text.to_owned();
     }
     let mut quoted = String::new();

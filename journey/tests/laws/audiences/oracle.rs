@@ -2,7 +2,7 @@
 //! implementation under test.
 
 use crate::random::Random;
-use sojourn_journey::time::{Span, Time};
+use sojourn_journey::data::time::{Span, Time};
 use std::fmt;
 
 pub const HOUR: i64 = 3_600;

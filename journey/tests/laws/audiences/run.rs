@@ -3,15 +3,15 @@
 use super::oracle::{Condition, Fact, HOUR};
 use super::steps::{AUDIENCES, CUSTOMERS, Sent, Step};
 use serde_json::json;
-use sojourn_journey::audience::{Audience, Key, Membership};
-use sojourn_journey::compile::{Journey, Known};
-use sojourn_journey::compiled::Compiled;
+use sojourn_journey::customers::audience::{Audience, Key, Membership};
+use sojourn_journey::data::signal::{Identifier, Signal};
+use sojourn_journey::data::time::{Span, Time};
+use sojourn_journey::data::value::Value;
+use sojourn_journey::language::compile::{Journey, Known};
+use sojourn_journey::language::compiled::Compiled;
 use sojourn_journey::linking::Settings;
-use sojourn_journey::signal::{Identifier, Signal};
-use sojourn_journey::simulate::Simulation;
-use sojourn_journey::testfile::DEFAULT_START;
-use sojourn_journey::time::{Span, Time};
-use sojourn_journey::value::Value;
+use sojourn_journey::testing::simulate::Simulation;
+use sojourn_journey::testing::testfile::DEFAULT_START;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, LazyLock};
 

@@ -2,7 +2,7 @@
 
 use super::{check, outcome, parse, render, rows};
 use crate::helper::compile;
-use sojourn_journey::expr::Base;
+use sojourn_journey::language::expr::Base;
 
 #[test]
 fn formats_follow_the_language() {

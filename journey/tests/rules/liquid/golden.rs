@@ -6,8 +6,8 @@ mod skip;
 
 use super::with_scope;
 use serde_json::Value;
-use sojourn_journey::expr::{Base, Miss};
-use sojourn_journey::template::{Syntax, Template};
+use sojourn_journey::language::expr::{Base, Miss};
+use sojourn_journey::language::template::{Syntax, Template};
 use std::collections::BTreeMap;
 
 /// The cases in which we differ from standard Liquid in a documented way.

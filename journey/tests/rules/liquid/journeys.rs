@@ -2,9 +2,9 @@
 
 use super::rows;
 use crate::helper::{World, compile, problems};
-use sojourn_journey::compile::{Journey, Known};
 use sojourn_journey::feature::Feature;
-use sojourn_journey::template::Syntax;
+use sojourn_journey::language::compile::{Journey, Known};
+use sojourn_journey::language::template::Syntax;
 
 fn journey(action: &str) -> String {
     format!(

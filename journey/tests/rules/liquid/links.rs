@@ -1,8 +1,8 @@
 //! The values in a link stay encoded, whichever filters the link passes through.
 
 use super::{parse, render, rows, with_scope};
-use sojourn_journey::expr::Base;
-use sojourn_journey::template::Marked;
+use sojourn_journey::language::expr::Base;
+use sojourn_journey::language::template::Marked;
 
 const FIELDS: &str = r#"{"q":"É &b=1","sku":"a/b?c","host":" .b.org","url":"https://a.org/?q=NAME&x=1",
     "start":"https://a.org/?q=","to":"a@b.org?bcc=c@d.org"}"#;

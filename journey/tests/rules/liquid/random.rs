@@ -1,8 +1,8 @@
 //! Random templates, some of them corrupted, never cause a panic or let a value become markup.
 
 use super::{ANN, with_scope};
-use sojourn_journey::expr::Base;
-use sojourn_journey::template::{Syntax, Template};
+use sojourn_journey::language::expr::Base;
+use sojourn_journey::language::template::{Syntax, Template};
 
 const TAGS: &str = "{{ V F }};{{- V F F -}};{% assign a = V F %}T;{% capture a %}<b>T</b>{% endcapture %}{{ a F }};TT;\
     {% if V contains V or V %}T{% else %}T{% endif %};{% for a in V limit: 2 %}T{% endfor %};{% cycle V, V %};\

@@ -70,7 +70,7 @@ pub(super) fn settings(given: &v1::PersonalSettings) -> Result<v1::PersonalSetti
     }
     let time_zone = match given.time_zone.as_str() {
         "" => String::new(),
-        name => (sojourn_journey::reading::zone(name).ok())
+        name => (sojourn_journey::data::reading::zone(name).ok())
             .and_then(|zone| zone.iana_name().map(str::to_owned))
             .ok_or_else(|| {
                 invalid_field(

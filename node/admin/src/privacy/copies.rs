@@ -130,7 +130,7 @@ pub(super) fn verify(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use sojourn_journey::signal::Identifier;
+    use sojourn_journey::data::signal::Identifier;
 
     #[test]
     fn a_key_that_is_a_plain_word_spares_top_level_fields() {

@@ -33,7 +33,7 @@ use crate::backups::leftovers::Leftovers;
 use parking_lot::Mutex;
 use sojourn_engine::catalog::cluster::ClusterState;
 use sojourn_engine::history::Store;
-use sojourn_journey::time::Span;
+use sojourn_journey::data::time::Span;
 use sojourn_node_runtime::config;
 use sojourn_node_runtime::registry::{Caches, Registry};
 use sojourn_proto::stored::Erasure;

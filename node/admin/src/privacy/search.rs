@@ -11,7 +11,7 @@ use sojourn_engine::erasure::{RecordId, tombstone};
 use sojourn_engine::owner::Shard;
 use sojourn_engine::shard::decision::Decision;
 use sojourn_engine::shard::read::{self, ReadError};
-use sojourn_journey::signal::Identifier;
+use sojourn_journey::data::signal::Identifier;
 use sojourn_node_journeys::executions::{reading, unreadable};
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::forward::context::CallContext;

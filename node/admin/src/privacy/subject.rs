@@ -7,7 +7,7 @@ use super::service::PrivacyService;
 use sojourn_engine::convert::value::{identifier_from, identifier_to};
 use sojourn_engine::erasure::matcher::{Details, Match, Member, Person, address_of, differs_from};
 use sojourn_engine::erasure::{RecordId, is_hashed};
-use sojourn_journey::signal::Identifier;
+use sojourn_journey::data::signal::Identifier;
 use sojourn_node_journeys::executions::reading;
 use sojourn_node_journeys::linking::customer_or_empty;
 use sojourn_node_runtime::errors::{self, with_reason};

@@ -3,7 +3,7 @@
 use super::WorkspacesService;
 use sojourn_engine::actions::restrictions::{Destination, Destinations, Senders, sender_entry};
 use sojourn_engine::catalog::CatalogState;
-use sojourn_journey::endpoint::Definition;
+use sojourn_journey::language::endpoint::Definition;
 use sojourn_journey::problem::short;
 use sojourn_node_journeys::executions::reading;
 use sojourn_node_journeys::journeys::endpoints::definition::destinations;

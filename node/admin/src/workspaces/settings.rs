@@ -74,7 +74,7 @@ fn line(field: &str, text: &str) -> Result<String, Status> {
 }
 
 fn time_zone(name: &str) -> Result<String, Status> {
-    let zone = sojourn_journey::reading::zone(name.trim()).ok();
+    let zone = sojourn_journey::data::reading::zone(name.trim()).ok();
     zone.as_ref().and_then(TimeZone::iana_name).map(str::to_owned).ok_or_else(|| {
         let expected = "expected an IANA time zone, such as Europe/Amsterdam or UTC";
         invalid_field("settings.time_zone", expected)

@@ -4,7 +4,7 @@ use super::counts::{Count, Subject};
 use sojourn_engine::audience::summary;
 use sojourn_engine::catalog::{CatalogState, View};
 use sojourn_engine::owner::Shard;
-use sojourn_journey::time::{Span, Time};
+use sojourn_journey::data::time::{Span, Time};
 use sojourn_proto::v1::{AlertCount, AlertKind};
 
 /// How long a day's refusals still count after midnight, so that the last of them outlast the delay before firing.

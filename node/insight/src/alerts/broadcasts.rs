@@ -2,8 +2,8 @@
 
 use super::counts::{Count, Subject};
 use sojourn_engine::catalog::CatalogState;
-use sojourn_journey::broadcast::journey_name;
-use sojourn_journey::time::{Span, Time};
+use sojourn_journey::customers::broadcast::journey_name;
+use sojourn_journey::data::time::{Span, Time};
 use sojourn_proto::v1::AlertKind;
 
 /// How long a dropped broadcast counts as a problem.

@@ -11,7 +11,7 @@ use sojourn_engine::actions::Notice;
 use sojourn_engine::actions::backoff::Backoff;
 use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::clock;
-use sojourn_journey::time::Time;
+use sojourn_journey::data::time::Time;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::jobs::OwnerLoop;
 use sojourn_proto::stored::AlertsChange;

@@ -6,7 +6,7 @@ use super::rules::effective;
 use super::{SECOND, micros};
 use crate::limits;
 use sojourn_engine::catalog::{JourneyView, WorkspaceView};
-use sojourn_journey::plan::JourneyState;
+use sojourn_journey::customers::plan::JourneyState;
 use sojourn_proto::stored::{AlertBaselines, OverrideHistory, SignalCadence, WorkspaceAlerts};
 use sojourn_proto::v1::{AlertKind, AlertRule, WatchedSignal};
 use std::collections::BTreeMap;
@@ -216,7 +216,7 @@ impl<'a> Watch<'a> {
             for kind in live.flat_map(|compiled| &compiled.listens) {
                 // Sojourn sends these itself, and a lack of bounces or failures is no problem.
                 let is_own = kind.starts_with("email.") || kind.starts_with("action.");
-                if !is_own && !sojourn_journey::notice::is_internal(kind) {
+                if !is_own && !sojourn_journey::customers::notice::is_internal(kind) {
                     *types.entry(kind).or_default() |= journey.state == JourneyState::Active;
                 }
             }

@@ -7,7 +7,7 @@ use super::emails;
 use super::formula::Term;
 use super::plan::{Plan, Setting};
 use super::unit::Unit;
-use sojourn_journey::expr::Formula;
+use sojourn_journey::language::expr::Formula;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_proto::v1::{CardComparison, CardResult, PathReportRequest};
 use std::collections::BTreeSet;

@@ -10,7 +10,7 @@ const MAX_DAYS: i32 = 3_660;
 
 /// Looks up a time zone.
 pub(super) fn zone(name: &str) -> Result<TimeZone, String> {
-    sojourn_journey::reading::zone(name).map_err(|_| {
+    sojourn_journey::data::reading::zone(name).map_err(|_| {
         format!("{name:?} is not a known time zone; use a name such as Europe/Amsterdam")
     })
 }

@@ -2,7 +2,7 @@
 //! customers unless a card groups by a property that does.
 
 use crate::notify::Message;
-use sojourn_journey::template::escape_html;
+use sojourn_journey::language::template::escape_html;
 use sojourn_proto::v1::{
     CardCell, CardHeading, CardHeadingKind, CardResult, CardRow, RunDashboardResponse,
 };

@@ -4,7 +4,7 @@ use super::conditions::Conditions;
 use super::definition::{Card, Metric, names};
 use crate::limits;
 use serde::{Deserialize, Serialize};
-use sojourn_journey::expr::Formula;
+use sojourn_journey::language::expr::Formula;
 use std::collections::BTreeMap;
 
 /// What one name in a formula measures.

@@ -1,7 +1,7 @@
 //! Explains why a dashboard file cannot be parsed, in the terms of the file rather than those of the parser.
 
 use serde_saphyr::Error;
-use sojourn_journey::document;
+use sojourn_journey::language::document;
 
 /// The message for an error in `text`, starting with its line and column.
 pub(super) fn explain(text: &str, error: &Error) -> String {

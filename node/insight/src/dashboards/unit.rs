@@ -2,7 +2,7 @@
 
 use crate::limits;
 use serde_json::Value;
-use sojourn_journey::template::{amount, language};
+use sojourn_journey::language::template::{amount, language};
 use sojourn_proto::v1::CardUnit;
 
 const FORMS: &str = "`unit` must be percent, duration, or a map such as { currency: EUR }, { suffix: kg } or { decimals: 1 }";

@@ -6,7 +6,7 @@ use super::definition::{Card, CohortsOf, Dashboard, Kind, MODELS, Metric, second
 use super::unit::Unit;
 use super::{filters, formula};
 use crate::limits;
-use sojourn_journey::marks::Sources;
+use sojourn_journey::reports::marks::Sources;
 use sojourn_paths::{By, Property, Query};
 use sojourn_proto::v1::CardUnit;
 

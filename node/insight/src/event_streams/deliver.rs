@@ -10,7 +10,7 @@ use sojourn_engine::actions::backoff::Backoff;
 use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::clock;
 use sojourn_engine::erasure::quotes::without_quote;
-use sojourn_journey::time::Time;
+use sojourn_journey::data::time::Time;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::jobs::OwnerLoop;
 use sojourn_proto::stored::catalog_change::Change;

@@ -18,7 +18,7 @@ use crate::limits;
 use sojourn_engine::access::Permission;
 use sojourn_engine::catalog::{CatalogState, rehearsal};
 use sojourn_engine::clock;
-use sojourn_journey::time::Time;
+use sojourn_journey::data::time::Time;
 use sojourn_node_runtime::audit::downloads;
 use sojourn_node_runtime::errors::{self, with_reason};
 use sojourn_node_runtime::fields::{actor, workspace};

@@ -49,7 +49,7 @@ pub(super) fn settings(
     let known = view.workspace_or_empty(workspace);
     let is_unknown = |name: &&String| {
         !known.journeys.contains_key(*name)
-            || sojourn_journey::broadcast::of_journey(name).is_some()
+            || sojourn_journey::customers::broadcast::of_journey(name).is_some()
     };
     if let Some(name) = stream.journeys.iter().find(is_unknown) {
         let why = format!("there is no journey {name:.64}; publish it first");

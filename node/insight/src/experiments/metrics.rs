@@ -3,8 +3,8 @@
 use crate::paths::{PathsService, assigned};
 use sojourn_engine::catalog::JourneyView;
 use sojourn_engine::convert::split::difference_to;
-use sojourn_journey::experiment::metric::Sample;
-use sojourn_journey::split::Metric;
+use sojourn_journey::executions::split::Metric;
+use sojourn_journey::reports::experiment::metric::Sample;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_paths::{Case, Log};
 use sojourn_proto::v1;
@@ -220,7 +220,7 @@ impl<'a> Reader<'a> {
             }
             counts.signals += 1;
             let amount = match self.metric.sum {
-                Some(_) => sojourn_journey::reading::decimal(text(self.sum)),
+                Some(_) => sojourn_journey::data::reading::decimal(text(self.sum)),
                 None => Some(1.0),
             };
             match amount.filter(|amount| amount.abs() < LARGEST_AMOUNT) {

@@ -6,7 +6,7 @@ use crate::limits;
 use prost::Message as _;
 use sojourn_cluster::ring::shard_of;
 use sojourn_engine::convert::value::identifier_from;
-use sojourn_journey::identifier::customer_hash;
+use sojourn_journey::data::identifier::customer_hash;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::v1;

@@ -23,7 +23,7 @@ pub(crate) use loading::assigned;
 pub(crate) use reports::{expiry_warning, report, reports};
 pub(crate) use table::REQUIRED_EMAIL;
 
-use sojourn_journey::marks::{Conditions, Sources};
+use sojourn_journey::reports::marks::{Conditions, Sources};
 use sojourn_node_journeys::executions::reading;
 use sojourn_node_runtime::errors;
 use sojourn_node_runtime::fields::workspace;

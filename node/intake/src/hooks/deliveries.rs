@@ -3,7 +3,7 @@
 use parking_lot::Mutex;
 use sojourn_engine::catalog::Hooks;
 use sojourn_formats::hook::{Definition, Items, Scope, Unreadable};
-use sojourn_journey::expr::allowance;
+use sojourn_journey::language::expr::allowance;
 use sojourn_proto::stored::CatalogHook;
 use sojourn_proto::v1::{self, Delivery, HookCount};
 use std::collections::{BTreeMap, VecDeque};

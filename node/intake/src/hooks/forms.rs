@@ -19,7 +19,7 @@ use axum::{Extension, Router};
 use serde_json::json;
 use sojourn_engine::clock;
 use sojourn_formats::hook::{Request, public_form};
-use sojourn_journey::template::{escape_html, url};
+use sojourn_journey::language::template::{escape_html, url};
 use sojourn_node_messaging::links::notice;
 use sojourn_node_runtime::access::Connection;
 use xxhash_rust::xxh3::xxh3_128;

@@ -16,7 +16,7 @@ use futures::future::join_all;
 use sojourn_engine::convert::value::identifier_to;
 use sojourn_engine::erasure::hashed_address;
 use sojourn_formats::hook::{Items, OptOut, Reason};
-use sojourn_journey::signal::Identifier;
+use sojourn_journey::data::signal::Identifier;
 use sojourn_node_messaging::suppressions;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::forward::context::CallContext;
@@ -78,7 +78,7 @@ impl Arrival {
 
 /// Whether an identifier is an application's ID rather than an address, which people can share.
 fn identifies_person(identifier: &v1::Identifier) -> bool {
-    !sojourn_journey::address::ADDRESSES.contains(&identifier.name.as_str())
+    !sojourn_journey::customers::address::ADDRESSES.contains(&identifier.name.as_str())
 }
 
 /// Removes the opt-outs from a request. One without an address gets any that another event gives for its customer.

@@ -6,7 +6,7 @@ use axum::http::StatusCode;
 use axum::response::Response;
 use serde_json::{Map, Value, json};
 use sojourn_engine::erasure::late::ERASED;
-use sojourn_journey::reason::{Reason, is_not_linked};
+use sojourn_journey::data::reason::{Reason, is_not_linked};
 use sojourn_proto::v1;
 use tonic::{Code, Status};
 

@@ -6,10 +6,10 @@ use sojourn_formats::hook::segment::{
     affects_consent, identifier_names, links_only_visitors, type_prefix,
 };
 use sojourn_formats::hook::{Algorithm, Definition};
-use sojourn_journey::identifier::is_name;
+use sojourn_journey::data::identifier::is_name;
+use sojourn_journey::data::signal::Identifier;
 use sojourn_journey::limits::{ATTRIBUTES, RESERVED_APPLICATIONS, SIGNAL_IDENTIFIERS};
 use sojourn_journey::linking::Settings;
-use sojourn_journey::signal::Identifier;
 use sojourn_node_runtime::errors::invalid_field;
 use sojourn_proto::v1;
 use tonic::Status;
@@ -251,7 +251,7 @@ fn pointer_hook(hook: &v1::Hook) -> Result<(), Status> {
         "it cannot be combined with id_at",
     )?;
     if !hook.time_zone.is_empty() {
-        sojourn_journey::reading::zone_or_offset(&hook.time_zone)
+        sojourn_journey::data::reading::zone_or_offset(&hook.time_zone)
             .map_err(|why| invalid_field("hook.time_zone", why))?;
     }
     match hook.check.as_ref().filter(|check| !check.header.is_empty()) {
@@ -295,9 +295,9 @@ pub(super) fn is_verified(hook: &v1::Hook) -> bool {
     if hook.document.is_empty() {
         return hook.check.is_some();
     }
-    let document = sojourn_journey::document::read(&hook.document);
+    let document = sojourn_journey::language::document::read(&hook.document);
     document.is_ok_and(|root| match root.kind {
-        sojourn_journey::document::NodeKind::Map(keys) => {
+        sojourn_journey::language::document::NodeKind::Map(keys) => {
             keys.iter().any(|(k, _)| k.name == "verify")
         }
         _ => false,

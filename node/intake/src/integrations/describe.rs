@@ -3,7 +3,7 @@
 use super::WEBHOOK_SECRET;
 use sojourn_formats::hook;
 use sojourn_formats::presets::{Files, Preset};
-use sojourn_journey::endpoint;
+use sojourn_journey::language::endpoint;
 use sojourn_node_journeys::journeys::endpoints::definition::operations;
 use sojourn_proto::v1;
 use std::sync::LazyLock;

@@ -6,8 +6,8 @@
 
 use super::{IntegrationsService, Record, WEBHOOK_SECRET, blocking, describe, overrides};
 use sojourn_formats::presets::{Files, Preset, Values};
+use sojourn_journey::data::signal::Identifier;
 use sojourn_journey::linking::Settings;
-use sojourn_journey::signal::Identifier;
 use sojourn_node_journeys::journeys::JourneysService;
 use sojourn_node_journeys::journeys::endpoints::definition::prepare;
 use sojourn_node_runtime::errors::{self, with_reason};

@@ -6,7 +6,7 @@ pub(crate) mod titles;
 pub(crate) use register::register;
 
 use crate::limits;
-use sojourn_journey::compiled::Compiled;
+use sojourn_journey::language::compiled::Compiled;
 use sojourn_journey::limits::IDENTIFIER_VALUE_BYTES;
 use sojourn_node_runtime::errors;
 use sojourn_node_runtime::fields::workspace;
@@ -40,7 +40,7 @@ impl SignalTypesService {
         for kind in journeys
             .iter()
             .flat_map(|j| j.listens.iter().chain(&j.happened))
-            .filter(|kind| !sojourn_journey::notice::is_internal(kind))
+            .filter(|kind| !sojourn_journey::customers::notice::is_internal(kind))
         {
             if let Err(index) = types.binary_search_by(|seen| seen.r#type.cmp(kind)) {
                 let awaited = v1::SignalType { r#type: kind.clone(), ..v1::SignalType::default() };

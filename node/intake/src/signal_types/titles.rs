@@ -2,7 +2,7 @@
 
 use crate::limits;
 use sojourn_engine::catalog::Titles;
-use sojourn_journey::identifier::is_name;
+use sojourn_journey::data::identifier::is_name;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors;
 use sojourn_node_runtime::fields::{actor, workspace};

@@ -8,7 +8,7 @@ pub(crate) use register::register;
 
 use crate::limits;
 use sojourn_engine::request::{Input, Reply, Responder};
-use sojourn_journey::contact::consent::SUBSCRIBED_SIGNAL;
+use sojourn_journey::customers::contact::consent::SUBSCRIBED_SIGNAL;
 use sojourn_node_runtime::access::signals::SourceCheck;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors::{self, item_of, status_of};

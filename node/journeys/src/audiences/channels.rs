@@ -2,9 +2,9 @@
 
 use super::read::body_expressions;
 use sojourn_formats::AudienceChannels;
-use sojourn_journey::action_kind::Destination;
-use sojourn_journey::compiled::{Action, Compiled};
-use sojourn_journey::expr::Expression;
+use sojourn_journey::language::action_kind::Destination;
+use sojourn_journey::language::compiled::{Action, Compiled};
+use sojourn_journey::language::expr::Expression;
 use sojourn_node_runtime::context::ApiContext;
 
 /// Words that mark a webhook or call as a phone message, even if the contact policy does not name it.

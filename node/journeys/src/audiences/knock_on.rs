@@ -1,11 +1,11 @@
 //! Finds every journey that an enrolment's signal may start or advance, directly or not.
 
 use sojourn_engine::catalog::WorkspaceView;
-use sojourn_journey::action_kind::Destination;
-use sojourn_journey::audience::Memberships;
-use sojourn_journey::compiled::{Action, Body, Compiled};
-use sojourn_journey::plan::{self, Catalog, JourneyState, Plan, PlanPart};
-use sojourn_journey::value::Value;
+use sojourn_journey::customers::audience::Memberships;
+use sojourn_journey::customers::plan::{self, Catalog, JourneyState, Plan, PlanPart};
+use sojourn_journey::data::value::Value;
+use sojourn_journey::language::action_kind::Destination;
+use sojourn_journey::language::compiled::{Action, Body, Compiled};
 use std::sync::Arc;
 
 /// The journeys that get the signal or hear of the audiences that it changes, and those that

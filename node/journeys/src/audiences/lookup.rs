@@ -1,7 +1,7 @@
 //! Looks up a workspace's audiences in the catalog.
 
 use sojourn_engine::catalog::View;
-use sojourn_journey::audience::Audiences;
+use sojourn_journey::customers::audience::Audiences;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors::with_reason;
 use std::sync::Arc;

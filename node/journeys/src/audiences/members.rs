@@ -10,7 +10,7 @@ use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::clock;
 use sojourn_engine::owner::Shard;
 use sojourn_engine::shard::scan::Detail;
-use sojourn_journey::audience::{Audiences, Key};
+use sojourn_journey::customers::audience::{Audiences, Key};
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::fields::workspace;
 use sojourn_node_runtime::forward::context::CallContext;

@@ -28,9 +28,9 @@ use assess::{Campaign, Candidate, result};
 use prost::Message;
 use sojourn_engine::convert::value::identifier_to;
 use sojourn_engine::owner::Shard;
-use sojourn_journey::compiled::Compiled;
+use sojourn_journey::data::value::Value;
+use sojourn_journey::language::compiled::Compiled;
 use sojourn_journey::limits::SIGNAL_IDENTIFIERS;
-use sojourn_journey::value::Value;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors;
 use sojourn_node_runtime::fields::workspace;
@@ -203,7 +203,7 @@ fn campaign(api: &ApiContext, request: &v1::EnrolRequest) -> Result<Campaign, St
     let (version, journey) = live(api, space, &request.journey)?;
     let mut entries: BTreeSet<&str> =
         journey.entry.iter().flat_map(|r| &r.on).map(String::as_str).collect();
-    entries.retain(|kind| !sojourn_journey::notice::is_internal(kind));
+    entries.retain(|kind| !sojourn_journey::customers::notice::is_internal(kind));
     let kind = match (request.r#type.as_str(), entries.first()) {
         ("", Some(only)) if entries.len() == 1 => *only,
         (kind, _) if entries.contains(kind) => kind,

@@ -13,9 +13,11 @@ use sojourn_engine::clock;
 use sojourn_engine::owner::Shard;
 use sojourn_engine::shard::read;
 use sojourn_engine::shard::scan::Detail;
-use sojourn_journey::audience::{Audience, Audiences, Departure, DepartureKind, Verdict};
-use sojourn_journey::reading::Rules;
-use sojourn_journey::time::Time;
+use sojourn_journey::customers::audience::{
+    Audience, Audiences, Departure, DepartureKind, Verdict,
+};
+use sojourn_journey::data::reading::Rules;
+use sojourn_journey::data::time::Time;
 use sojourn_node_runtime::errors;
 use sojourn_node_runtime::fields::workspace;
 use sojourn_node_runtime::forward::context::CallContext;

@@ -6,10 +6,10 @@ use prost::Message;
 use sojourn_formats::{
     AudienceChannels, AudienceFile, ColumnHints, ConsentAnswers, ListOptions, read_until,
 };
-use sojourn_journey::compiled::{Body, Compiled, FactPath};
-use sojourn_journey::expr::Expression;
-use sojourn_journey::seen::is_built_in;
-use sojourn_journey::signal::IMPORTED;
+use sojourn_journey::data::signal::IMPORTED;
+use sojourn_journey::language::compiled::{Body, Compiled, FactPath};
+use sojourn_journey::language::expr::Expression;
+use sojourn_journey::language::seen::is_built_in;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors;
 use sojourn_node_runtime::fields::workspace;

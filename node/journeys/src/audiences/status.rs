@@ -4,7 +4,7 @@ use super::{AudiencesService, index, not_found, usage};
 use sojourn_engine::audience::summary;
 use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::owner::Shard;
-use sojourn_journey::audience::Saved;
+use sojourn_journey::customers::audience::Saved;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors::with_reason;
 use sojourn_node_runtime::every_shard::every_shard;

@@ -3,8 +3,8 @@
 use crate::journeys::figures;
 use sojourn_engine::catalog::batches::{has_ended, operation};
 use sojourn_engine::catalog::{CatalogState, JourneyView, View};
-use sojourn_journey::broadcast::of_journey;
-use sojourn_journey::compiled::Compiled;
+use sojourn_journey::customers::broadcast::of_journey;
+use sojourn_journey::language::compiled::Compiled;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors::with_reason;
 use sojourn_node_runtime::forward::context::CallContext;

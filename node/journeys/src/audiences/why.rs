@@ -9,8 +9,10 @@ use sojourn_engine::convert::api::condition_to;
 use sojourn_engine::convert::value::identifier_to;
 use sojourn_engine::shard::decision::Decision;
 use sojourn_engine::shard::read::{self, ReadError};
-use sojourn_journey::audience::{Audience, Cause, Explanation, Membership, Verdict, notice_of};
-use sojourn_journey::receipt::Fate;
+use sojourn_journey::customers::audience::{
+    Audience, Cause, Explanation, Membership, Verdict, notice_of,
+};
+use sojourn_journey::executions::receipt::Fate;
 use sojourn_node_runtime::fields::{identifier, workspace};
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::forward::to_owner::ReadFreshness;

@@ -9,7 +9,7 @@ use sojourn_engine::batch::owner;
 use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::linking::Pauses;
 use sojourn_engine::owner::Shard;
-use sojourn_journey::time::Time;
+use sojourn_journey::data::time::Time;
 use sojourn_node_runtime::errors::{self, with_reason};
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::jobs::OwnerLoop;

@@ -7,7 +7,7 @@ use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::catalog::batches::{enrolling, enrolment};
 use sojourn_engine::catalog::view::state_from;
 use sojourn_engine::clock;
-use sojourn_journey::plan::JourneyState;
+use sojourn_journey::customers::plan::JourneyState;
 use sojourn_node_runtime::errors::{self, invalid_field, with_reason};
 use sojourn_node_runtime::fields::{actor, workspace};
 use sojourn_node_runtime::forward::context::CallContext;

@@ -12,7 +12,7 @@ use sojourn_engine::batch::recipients::Recipients;
 use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::catalog::batches::enrolment;
 use sojourn_engine::owner::Shard;
-use sojourn_journey::broadcast::{SHARED_ADDRESS, journey_name};
+use sojourn_journey::customers::broadcast::{SHARED_ADDRESS, journey_name};
 use sojourn_node_runtime::errors::with_reason;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::stored::{

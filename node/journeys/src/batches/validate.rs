@@ -8,7 +8,7 @@ use sojourn_engine::access::Permission;
 use sojourn_engine::batch::selection::{self, SOURCE};
 use sojourn_engine::catalog::JourneyView;
 use sojourn_engine::request::Input;
-use sojourn_journey::identifier::{ExecutionId, customer_hash};
+use sojourn_journey::data::identifier::{ExecutionId, customer_hash};
 use sojourn_node_runtime::access::rule::refused;
 use sojourn_node_runtime::access::signals::SourceCheck;
 use sojourn_node_runtime::context::ApiContext;
@@ -138,7 +138,7 @@ pub(super) fn against_catalog(api: &ApiContext, batch: &CatalogBatch) -> Result<
             require_stage(&journeys, "operation.override.to", &wanted.to)
         }
         Some(Operation::Stop(stop)) => match &stop.outcome {
-            Some(outcome) => sojourn_journey::decide::check_outcome(outcome)
+            Some(outcome) => sojourn_journey::executions::decide::check_outcome(outcome)
                 .map_err(|refusal| invalid_field("operation.stop.outcome", refusal.text)),
             None => Ok(()),
         },

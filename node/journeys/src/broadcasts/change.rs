@@ -12,7 +12,7 @@ use sojourn_engine::batch::recipients::Recipients;
 use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::catalog::broadcasts::BroadcastStep;
 use sojourn_engine::clock;
-use sojourn_journey::broadcast::{self, NAME_BYTES, Schedule};
+use sojourn_journey::customers::broadcast::{self, NAME_BYTES, Schedule};
 use sojourn_journey::feature::Feature;
 use sojourn_node_runtime::errors::{self, invalid_field, with_reason};
 use sojourn_node_runtime::fields::{actor, workspace};

@@ -1,8 +1,8 @@
 //! Works out a broadcast's counts from the results of its batch and the counters of its journey.
 
-use sojourn_journey::broadcast::{SENDING_STAGE, journey_name};
-use sojourn_journey::reason::Reason;
-use sojourn_journey::tally::{MessageTally, Tally};
+use sojourn_journey::customers::broadcast::{SENDING_STAGE, journey_name};
+use sojourn_journey::data::reason::Reason;
+use sojourn_journey::reports::tally::{MessageTally, Tally};
 use sojourn_proto::stored::CatalogBroadcast;
 use sojourn_proto::v1;
 

@@ -3,8 +3,8 @@
 use crate::executions::target::Known;
 use sojourn_engine::catalog::WorkspaceView;
 use sojourn_engine::shard::read::{self, ReadError};
-use sojourn_journey::broadcast::{SENDING_STAGE, journey_name};
-use sojourn_journey::customer::Customer;
+use sojourn_journey::customers::broadcast::{SENDING_STAGE, journey_name};
+use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::limits::RUNS;
 use sojourn_proto::v1;
 

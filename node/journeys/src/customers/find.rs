@@ -8,7 +8,7 @@ use sojourn_engine::convert::value::identifier_to;
 use sojourn_engine::history::stream_index::workspace_hash;
 use sojourn_engine::owner::Shard;
 use sojourn_engine::shard::read::{self, ReadError};
-use sojourn_journey::customer::Customer;
+use sojourn_journey::customers::customer::Customer;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors;
 use sojourn_node_runtime::every_shard::every_shard;

@@ -16,7 +16,7 @@ use crate::linking::convert::{conflict_to, link_to};
 use sojourn_engine::actions::gate::Forecast;
 use sojourn_engine::convert::event::status_to;
 use sojourn_engine::convert::value::{identifier_to, value_to};
-use sojourn_journey::customer::{Customer, Run};
+use sojourn_journey::customers::customer::{Customer, Run};
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::fields::{identifier, workspace};
 use sojourn_node_runtime::forward::context::CallContext;

@@ -8,7 +8,7 @@ use sojourn_engine::shard::customer::{Bucket, CustomerState};
 use sojourn_engine::shard::read::ReadError;
 use sojourn_engine::shard::scan::{self, Detail};
 use sojourn_formats::fold;
-use sojourn_journey::customer::Customer;
+use sojourn_journey::customers::customer::Customer;
 use std::collections::BTreeSet;
 use std::ops::{Range, RangeInclusive};
 
@@ -236,7 +236,7 @@ pub(crate) fn is_customer(state: &CustomerState) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use sojourn_journey::signal::Identifier;
+    use sojourn_journey::data::signal::Identifier;
 
     #[test]
     fn every_part_of_an_address_finds_it_in_its_own_workspace() {

@@ -6,7 +6,7 @@ use sojourn_engine::history::command_hash;
 use sojourn_engine::owner::Shard;
 use sojourn_engine::request::{CustomerKey, ExecutionKey, Input, Reply};
 use sojourn_engine::shard::read;
-use sojourn_journey::decide::{Command, CommandKind};
+use sojourn_journey::executions::decide::{Command, CommandKind};
 use sojourn_node_runtime::errors::{self, status_of};
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::forward::to_owner::{Kind, ReadFreshness, applied};

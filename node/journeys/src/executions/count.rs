@@ -5,9 +5,9 @@ use super::reading;
 use super::rows::{Selection, select};
 use sojourn_engine::owner::Shard;
 use sojourn_engine::shard::filter::Standing;
-use sojourn_journey::execution::Status as Stands;
-use sojourn_journey::tally::Sketch;
-use sojourn_journey::time::Time;
+use sojourn_journey::data::time::Time;
+use sojourn_journey::executions::execution::Status as Stands;
+use sojourn_journey::reports::tally::Sketch;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::every_shard::every_shard;
 use sojourn_node_runtime::forward::context::CallContext;
@@ -161,7 +161,7 @@ impl Group {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use sojourn_journey::tally::Distribution;
+    use sojourn_journey::reports::tally::Distribution;
 
     #[test]
     fn a_histogram_has_the_buckets_of_a_sketch() {

@@ -9,9 +9,9 @@ use sojourn_engine::shard::customer::{Bucket, customer_of};
 use sojourn_engine::shard::filter::{Criteria, Standing, Times};
 use sojourn_engine::shard::read::{self, ReadError};
 use sojourn_engine::shard::read_visits::went;
-use sojourn_journey::execution::{Execution, Status as Stands};
-use sojourn_journey::expr::Expression;
+use sojourn_journey::executions::execution::{Execution, Status as Stands};
 use sojourn_journey::feature::Feature;
+use sojourn_journey::language::expr::Expression;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors;
 use sojourn_node_runtime::fields::{identifier, workspace};
@@ -196,7 +196,7 @@ pub(crate) fn require_level(
 ) -> Result<(), Status> {
     let condition = filter.map_or("", |filter| &filter.r#where);
     let reads = |field: &&str| condition.contains(&format!("execution.{field}"));
-    if sojourn_journey::outline::FIELDS.iter().any(reads) {
+    if sojourn_journey::language::outline::FIELDS.iter().any(reads) {
         api.require(Feature::Owners)?;
     }
     if filter.is_some_and(|filter| !filter.audiences.is_empty()) {

@@ -5,7 +5,7 @@ use super::target::unknown_journey;
 use super::{ExecutionsService, count, list};
 use crate::linking::{customer_or_empty, identifiers};
 use sojourn_engine::convert::value::identifier_to;
-use sojourn_journey::customer::Customer;
+use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::limits::SIGNAL_IDENTIFIERS;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors;

@@ -7,7 +7,7 @@ use crate::index::{Block, Indexes, Part, Table};
 use sojourn_engine::owner::Shard;
 use sojourn_engine::shard::filter::{Standing, Times};
 use sojourn_engine::shard::read::ReadError;
-use sojourn_journey::execution::Execution;
+use sojourn_journey::executions::execution::Execution;
 use std::collections::HashMap;
 use std::ops::{Range, RangeInclusive};
 use std::sync::Arc;

@@ -11,7 +11,7 @@ use sojourn_engine::request::CustomerKey;
 use sojourn_engine::shard::customer::customer_of;
 use sojourn_engine::shard::decision::{Decision, DecisionPart};
 use sojourn_engine::shard::read;
-use sojourn_journey::identifier::ExecutionId;
+use sojourn_journey::data::identifier::ExecutionId;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors;
 use sojourn_node_runtime::fields::identifier;
@@ -245,7 +245,7 @@ fn is_of(
     decision: &Decision,
     concerns: impl Fn(&DecisionPart) -> bool,
 ) -> bool {
-    use sojourn_journey::event::EventKind as Event;
+    use sojourn_journey::executions::event::EventKind as Event;
     use stored::cause::Cause;
     let mut events =
         decision.parts.iter().filter(|p| concerns(p)).flat_map(|p| &p.events).map(|e| &e.what);

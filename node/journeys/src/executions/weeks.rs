@@ -128,7 +128,7 @@ fn add(period: &mut PeriodCounts, journey: &str, counts: &ActivityCounts) {
 
 /// The response with its periods and no counts.
 fn empty(request: &v1::CountByWeekRequest) -> Result<CountByWeekResponse, Status> {
-    let zone = sojourn_journey::reading::zone(&request.time_zone)
+    let zone = sojourn_journey::data::reading::zone(&request.time_zone)
         .map_err(|why| errors::invalid_field("time_zone", why))?;
     let weeks = match request.weeks {
         0 => DEFAULT_WEEKS,

@@ -1,12 +1,12 @@
 //! Warns of `date` entry rules that cannot read the values that signals have recently set.
 
 use crate::position;
-use sojourn_journey::compile::Checked;
-use sojourn_journey::customer::{Attribute, Customer};
+use sojourn_journey::customers::customer::{Attribute, Customer};
+use sojourn_journey::data::signal::Identifier;
+use sojourn_journey::data::time::Time;
+use sojourn_journey::data::value::Value;
+use sojourn_journey::language::compile::Checked;
 use sojourn_journey::problem::{Problem, Severity};
-use sojourn_journey::signal::Identifier;
-use sojourn_journey::time::Time;
-use sojourn_journey::value::Value;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_proto::v1;
 
@@ -36,7 +36,7 @@ pub(super) fn add(api: &ApiContext, space: &str, text: &str, checked: &mut Check
                  enter",
                 date.source()
             ),
-            help: Some(sojourn_journey::reading::DATE_FORMS.to_owned()),
+            help: Some(sojourn_journey::data::reading::DATE_FORMS.to_owned()),
             severity: Severity::Warning,
             code: None,
         });

@@ -6,7 +6,7 @@ use jiff::tz::TimeZone;
 use jiff::{Timestamp, ToSpan};
 use sojourn_engine::clock;
 use sojourn_engine::owner::Shard;
-use sojourn_journey::tally::hourly::{HOUR, JourneyHours, KEPT_HOURS};
+use sojourn_journey::reports::tally::hourly::{HOUR, JourneyHours, KEPT_HOURS};
 use sojourn_node_runtime::every_shard::every_shard;
 use sojourn_node_runtime::fields::workspace;
 use sojourn_node_runtime::forward::context::CallContext;
@@ -138,7 +138,7 @@ fn finish(all: &mut GetDailyCountsResponse) {
 
 /// The response with its periods and no counts.
 fn empty(request: &GetDailyCountsRequest) -> Result<GetDailyCountsResponse, Status> {
-    let zone = sojourn_journey::reading::zone(&request.time_zone)
+    let zone = sojourn_journey::data::reading::zone(&request.time_zone)
         .map_err(|why| errors::invalid_field("time_zone", why))?;
     let days = match request.days {
         0 => DEFAULT_DAYS,

@@ -5,7 +5,7 @@ use prost::Message;
 use sojourn_cluster::NodeId;
 use sojourn_engine::convert::tally::tally_from;
 use sojourn_engine::owner::Shard;
-use sojourn_journey::tally::Tally;
+use sojourn_journey::reports::tally::Tally;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors;
 use sojourn_node_runtime::forward::context::CallContext;

@@ -2,10 +2,10 @@
 
 use sojourn_engine::catalog::JourneyView;
 use sojourn_engine::catalog::entry_caps::EntryCaps;
-use sojourn_journey::compiled::{Action, Body, Compiled};
-use sojourn_journey::contact::message::action_at;
-use sojourn_journey::place::Place;
-use sojourn_journey::tally::{MessageTally, Tally};
+use sojourn_journey::customers::contact::message::action_at;
+use sojourn_journey::language::compiled::{Action, Body, Compiled};
+use sojourn_journey::language::place::Place;
+use sojourn_journey::reports::tally::{MessageTally, Tally};
 use sojourn_proto::v1;
 
 /// An action that sends messages, with the properties that identify it across versions.

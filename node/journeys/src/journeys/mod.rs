@@ -38,11 +38,11 @@ use sojourn_engine::catalog::view::state_to;
 use sojourn_engine::catalog::{CatalogState, JourneyView, TextKind};
 use sojourn_engine::convert::api::problem_to;
 use sojourn_engine::erasure::quotes::remove_quote;
-use sojourn_journey::compile::{Checked, Journey, Known};
-use sojourn_journey::document;
+use sojourn_journey::language::compile::{Checked, Journey, Known};
+use sojourn_journey::language::document;
+use sojourn_journey::language::template::Syntax;
 use sojourn_journey::problem::Problem;
-use sojourn_journey::tally::Tally;
-use sojourn_journey::template::Syntax;
+use sojourn_journey::reports::tally::Tally;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors::{self, with_reason};
 use sojourn_node_runtime::fields::actor;
@@ -245,7 +245,7 @@ pub fn published(api: &ApiContext, space: &str, name: &str) -> Result<Arc<Journe
 
 /// Fails for the journey of a broadcast, which only the broadcast controls.
 pub(crate) fn refuse_generated(name: &str) -> Result<(), Status> {
-    let Some(broadcast) = sojourn_journey::broadcast::of_journey(name) else {
+    let Some(broadcast) = sojourn_journey::customers::broadcast::of_journey(name) else {
         return Ok(());
     };
     let text = format!(

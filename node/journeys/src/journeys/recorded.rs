@@ -7,14 +7,14 @@ use sojourn_engine::owner::Shard;
 use sojourn_engine::shard::customer::customer_of;
 use sojourn_engine::shard::decision::Decision;
 use sojourn_engine::shard::read::{self, ReadError};
-use sojourn_journey::decide::AttemptResult;
-use sojourn_journey::event::{ActionOutcome, Event, EventKind};
-use sojourn_journey::notice::is_internal;
-use sojourn_journey::replay::ReplayStep;
-use sojourn_journey::signal::Identifier;
-use sojourn_journey::task;
-use sojourn_journey::time::Time;
-use sojourn_journey::value::Value;
+use sojourn_journey::customers::notice::is_internal;
+use sojourn_journey::data::signal::Identifier;
+use sojourn_journey::data::time::Time;
+use sojourn_journey::data::value::Value;
+use sojourn_journey::executions::decide::AttemptResult;
+use sojourn_journey::executions::event::{ActionOutcome, Event, EventKind};
+use sojourn_journey::executions::task;
+use sojourn_journey::testing::replay::ReplayStep;
 use sojourn_proto::stored::cause::Cause;
 use sojourn_proto::v1;
 use std::collections::{BTreeMap, HashMap};
@@ -133,7 +133,7 @@ impl Recorded {
 
     fn signal(&mut self, mut sent: v1::Signal, occurred: Time, customer: &Identifier) {
         // A replay makes its own notices and dates.
-        if is_internal(&sent.r#type) && sent.r#type != sojourn_journey::signal::IMPORTED {
+        if is_internal(&sent.r#type) && sent.r#type != sojourn_journey::data::signal::IMPORTED {
             return;
         }
         sent.time = Some(occurred.0);

@@ -2,7 +2,7 @@
 
 use sojourn_engine::catalog::JourneyView;
 use sojourn_engine::convert::event::status_to;
-use sojourn_journey::tally::JourneyTally;
+use sojourn_journey::reports::tally::JourneyTally;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::v1;

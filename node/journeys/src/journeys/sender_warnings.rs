@@ -2,9 +2,9 @@
 
 use super::templates;
 use sojourn_engine::actions::email::template::Library;
-use sojourn_journey::action_kind::Destination;
-use sojourn_journey::compile::Checked;
-use sojourn_journey::compiled::Body;
+use sojourn_journey::language::action_kind::Destination;
+use sojourn_journey::language::compile::Checked;
+use sojourn_journey::language::compiled::Body;
 use sojourn_journey::problem::{Problem, Severity};
 use sojourn_node_runtime::context::ApiContext;
 

@@ -4,12 +4,12 @@
 use super::{figures, templates};
 use sojourn_engine::actions::email::template::{Library, layout_name};
 use sojourn_engine::catalog::{VersionView, View};
-use sojourn_journey::compile::Checked;
-use sojourn_journey::compiled::{Body, Compiled, FactPath};
-use sojourn_journey::document::{self, Node, NodeKind};
+use sojourn_journey::data::value::Value;
+use sojourn_journey::language::compile::Checked;
+use sojourn_journey::language::compiled::{Body, Compiled, FactPath};
+use sojourn_journey::language::document::{self, Node, NodeKind};
 use sojourn_journey::problem::{Problem, Severity};
-use sojourn_journey::tally::Tally;
-use sojourn_journey::value::Value;
+use sojourn_journey::reports::tally::Tally;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::forward::context::CallContext;
 use std::collections::{BTreeMap, BTreeSet};

@@ -6,11 +6,11 @@ use sojourn_engine::actions::email::template::{
     Library, is_layout, layout_name, missing_layout, split_name, stored_name,
 };
 use sojourn_engine::catalog::{JourneyView, Texts};
-use sojourn_journey::action_kind::Destination;
-use sojourn_journey::compiled::{Body, Compiled};
-use sojourn_journey::plan::JourneyState;
-use sojourn_journey::tally::Tally;
-use sojourn_journey::template::{CLOSE, OPEN, Template, has_tags};
+use sojourn_journey::customers::plan::JourneyState;
+use sojourn_journey::language::action_kind::Destination;
+use sojourn_journey::language::compiled::{Body, Compiled};
+use sojourn_journey::language::template::{CLOSE, OPEN, Template, has_tags};
+use sojourn_journey::reports::tally::Tally;
 use sojourn_proto::stored::CatalogDraft;
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,9 +1,9 @@
 //! Breaks down a journey's moves by transition, for `Journeys.Report`.
 
 use sojourn_engine::catalog::JourneyView;
-use sojourn_journey::changes;
-use sojourn_journey::compiled::Compiled;
-use sojourn_journey::tally::Tally;
+use sojourn_journey::language::changes;
+use sojourn_journey::language::compiled::Compiled;
+use sojourn_journey::reports::tally::Tally;
 use sojourn_proto::v1;
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -1,11 +1,11 @@
 //! Resolves, links, merges and unlinks identifiers through the node's router.
 
 use sojourn_engine::linking::route::{Failure, Router};
-use sojourn_journey::customer::Customer;
-use sojourn_journey::event::By;
+use sojourn_journey::customers::customer::Customer;
+use sojourn_journey::customers::plan::Catalog;
+use sojourn_journey::data::signal::Identifier;
+use sojourn_journey::executions::event::By;
 use sojourn_journey::linking::{Conflict, LinkCause, Settings};
-use sojourn_journey::plan::Catalog;
-use sojourn_journey::signal::Identifier;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors;
 use sojourn_node_runtime::forward::context::CallContext;

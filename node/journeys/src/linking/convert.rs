@@ -2,7 +2,7 @@
 
 use sojourn_engine::convert::event::by_to;
 use sojourn_engine::convert::value::identifier_to;
-use sojourn_journey::customer::Customer;
+use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::linking::{Conflict, Link, LinkCause};
 use sojourn_proto::stored::{self, link_step::Step};
 use sojourn_proto::v1::{self, identifier_link::Cause};

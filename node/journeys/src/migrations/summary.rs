@@ -1,7 +1,7 @@
 //! Adds up the plan of a migration, first within each shard and then over all shards.
 
-use sojourn_journey::identifier::ExecutionId;
-use sojourn_journey::migration::{
+use sojourn_journey::data::identifier::ExecutionId;
+use sojourn_journey::executions::migration::{
     Preview, TimerFate, Versions, can_wait_in, describe_timer, losses,
 };
 use sojourn_proto::v1;

@@ -2,8 +2,8 @@
 
 use super::visit::Visit;
 use sojourn_engine::convert::value::identifier_to;
-use sojourn_journey::broadcast::{self, OPTED_OUT};
-use sojourn_journey::value::Value;
+use sojourn_journey::customers::broadcast::{self, OPTED_OUT};
+use sojourn_journey::data::value::Value;
 use sojourn_node_runtime::signals::send_own;
 use sojourn_proto::v1;
 

@@ -8,7 +8,7 @@ use axum::extract::{Path, State};
 use axum::http::{HeaderMap, Method, StatusCode};
 use axum::response::Response;
 use sojourn_engine::actions::email::links::LinkKind;
-use sojourn_journey::contact::topic::Topic;
+use sojourn_journey::customers::contact::topic::Topic;
 use sojourn_node_runtime::context::ApiContext;
 use std::sync::Arc;
 use tonic::Status;

@@ -2,11 +2,11 @@
 
 use crate::suppressions::topics::resolve;
 use sojourn_engine::actions::email::links::{MailLink, Provenance};
-use sojourn_journey::contact::message::action_at;
-use sojourn_journey::contact::reader::{Reader, is_own_address};
-use sojourn_journey::customer::Customer;
-use sojourn_journey::plan::Catalog;
-use sojourn_journey::time::Time;
+use sojourn_journey::customers::contact::message::action_at;
+use sojourn_journey::customers::contact::reader::{Reader, is_own_address};
+use sojourn_journey::customers::customer::Customer;
+use sojourn_journey::customers::plan::Catalog;
+use sojourn_journey::data::time::Time;
 use sojourn_node_journeys::executions::ExecutionsService;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::forward::context::CallContext;

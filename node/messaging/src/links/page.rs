@@ -5,10 +5,10 @@ use super::visit::Visit;
 use super::wording::{Wording, accepted};
 use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{Html, IntoResponse, Response};
-use sojourn_journey::contact::topic::Topic;
-use sojourn_journey::customer::Customer;
-use sojourn_journey::plan::Catalog;
-use sojourn_journey::template::{escape_html, language};
+use sojourn_journey::customers::contact::topic::Topic;
+use sojourn_journey::customers::customer::Customer;
+use sojourn_journey::customers::plan::Catalog;
+use sojourn_journey::language::template::{escape_html, language};
 
 const STYLE: &str = include_str!("page.css");
 const DEFAULT_COLOUR: &str = "#2563eb";

@@ -8,7 +8,7 @@ use axum::extract::{Path, RawQuery, State};
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::Response;
 use sojourn_engine::actions::email::links::{LinkKind, PREFERENCES_QUERY};
-use sojourn_journey::contact::topic::Topic;
+use sojourn_journey::customers::contact::topic::Topic;
 use sojourn_journey::limits::TOPICS;
 use sojourn_node_runtime::context::ApiContext;
 use std::sync::Arc;

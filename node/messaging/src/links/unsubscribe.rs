@@ -14,13 +14,13 @@ use sojourn_engine::catalog::consent::{Inquiry, addresses_of, is_in_force};
 use sojourn_engine::catalog::topics::Subscriber;
 use sojourn_engine::clock;
 use sojourn_engine::convert::value::identifier_to;
-use sojourn_journey::contact::EMAIL;
-use sojourn_journey::contact::consent::{
+use sojourn_journey::customers::contact::EMAIL;
+use sojourn_journey::customers::contact::consent::{
     SUBSCRIBED_SIGNAL, UNSUBSCRIBED_SIGNAL, resubscribed_at, unsubscribed_at,
 };
-use sojourn_journey::contact::reader::is_own_address;
-use sojourn_journey::customer::Customer;
-use sojourn_journey::value::Value;
+use sojourn_journey::customers::contact::reader::is_own_address;
+use sojourn_journey::customers::customer::Customer;
+use sojourn_journey::data::value::Value;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::signals::send_own;
 use sojourn_proto::v1::{self, Suppression, SuppressionReason};

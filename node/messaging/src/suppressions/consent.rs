@@ -8,10 +8,12 @@ use sojourn_engine::clock;
 use sojourn_engine::convert::value::identifier_to;
 use sojourn_engine::erasure::late::met_erasure;
 use sojourn_engine::request::{Input, Reply};
-use sojourn_journey::address::ADDRESSES;
-use sojourn_journey::contact::EMAIL;
-use sojourn_journey::contact::consent::{SUBSCRIBED_SIGNAL, UNSUBSCRIBED, UNSUBSCRIBED_SIGNAL};
-use sojourn_journey::signal::Identifier;
+use sojourn_journey::customers::address::ADDRESSES;
+use sojourn_journey::customers::contact::EMAIL;
+use sojourn_journey::customers::contact::consent::{
+    SUBSCRIBED_SIGNAL, UNSUBSCRIBED, UNSUBSCRIBED_SIGNAL,
+};
+use sojourn_journey::data::signal::Identifier;
 use sojourn_node_journeys::customers::CustomersService;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors;

@@ -10,7 +10,7 @@ use sojourn_engine::catalog::suppressions::{EntryKey, entry_key};
 use sojourn_engine::catalog::topics::is_choice;
 use sojourn_engine::clock;
 use sojourn_engine::erasure::{hashed_address, is_hashed};
-use sojourn_journey::contact::topic::check_name;
+use sojourn_journey::customers::contact::topic::check_name;
 use sojourn_node_runtime::access::Via;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors;

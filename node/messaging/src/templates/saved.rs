@@ -4,11 +4,11 @@ use super::{TemplatesService, usage};
 use crate::{limits, sending};
 use sojourn_engine::actions::email::template::{self, Library, Source, split_name, stored_name};
 use sojourn_engine::catalog::{TextKind, Texts};
-use sojourn_journey::contact::message::{
+use sojourn_journey::customers::contact::message::{
     has_preferences_link, has_unsubscribe_link, subscribe_topics,
 };
 use sojourn_journey::feature::Feature;
-use sojourn_journey::template::Syntax;
+use sojourn_journey::language::template::Syntax;
 use sojourn_node_journeys::executions::reading;
 use sojourn_node_journeys::journeys::drafts::{self, Saving};
 use sojourn_node_journeys::journeys::{figures, template_values, templates};

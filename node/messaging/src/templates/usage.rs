@@ -3,7 +3,7 @@
 use crate::sending::WaitingEmails;
 use sojourn_engine::actions::email::template::{Library, layout_name, split_name};
 use sojourn_engine::catalog::Texts;
-use sojourn_journey::tally::Tally;
+use sojourn_journey::reports::tally::Tally;
 use sojourn_node_journeys::journeys::templates;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_proto::stored::CatalogDraft;

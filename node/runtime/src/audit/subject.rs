@@ -4,8 +4,8 @@
 
 use prost_reflect::{DescriptorPool, DynamicMessage, MethodDescriptor, ReflectMessage, Value};
 use sojourn_engine::audit::{Operation, pseudonym_text};
-use sojourn_journey::signal::Identifier;
-use sojourn_journey::time::Time;
+use sojourn_journey::data::signal::Identifier;
+use sojourn_journey::data::time::Time;
 use sojourn_proto::v1::{self, AuditRow};
 use std::sync::LazyLock;
 

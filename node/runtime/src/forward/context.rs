@@ -5,7 +5,7 @@ use crate::errors;
 use crate::limits;
 use crate::router::Location;
 use sojourn_cluster::NodeId;
-use sojourn_journey::trace_parent::TraceParent;
+use sojourn_journey::data::trace_parent::TraceParent;
 use sojourn_proto::v1;
 use std::time::Duration;
 use tokio::time::Instant;

@@ -3,7 +3,7 @@
 use super::problems::Kind;
 use sojourn_engine::catalog::view::state_from;
 use sojourn_engine::catalog::{CatalogState, batches};
-use sojourn_journey::plan::JourneyState;
+use sojourn_journey::customers::plan::JourneyState;
 use sojourn_proto::v1::{
     BatchState, BroadcastState, ChangeSinceBackup, ChangedDefinition, HealthProblem,
 };

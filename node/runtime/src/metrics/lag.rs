@@ -4,8 +4,8 @@ use super::scrape::Scrape;
 use crate::context::ApiContext;
 use sojourn_engine::clock;
 use sojourn_engine::shard::lag::{LATENESS_BUCKETS, Lateness};
-use sojourn_journey::action_kind::{ActionKind, Destination};
-use sojourn_journey::time::Time;
+use sojourn_journey::data::time::Time;
+use sojourn_journey::language::action_kind::{ActionKind, Destination};
 use std::collections::BTreeMap;
 
 /// Moves the shards' counts into `fired`, so that the histogram does not fall when a replica leaves this node.

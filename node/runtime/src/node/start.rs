@@ -37,7 +37,7 @@ use sojourn_engine::actions::gate::Authority;
 use sojourn_engine::actors::node::Supervisor;
 use sojourn_engine::catalog::Catalog;
 use sojourn_engine::history::{Keep, Store};
-use sojourn_journey::time::Span;
+use sojourn_journey::data::time::Span;
 use sojourn_proto::cluster::JoinResponse;
 use sojourn_proto::cluster::identity_server::IdentityServer;
 use std::sync::Arc;

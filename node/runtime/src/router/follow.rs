@@ -6,7 +6,7 @@
 use crate::errors;
 use crate::forward::context::CallContext;
 use sojourn_engine::linking::{MERGING, Pauses};
-use sojourn_journey::identifier::ExecutionId;
+use sojourn_journey::data::identifier::ExecutionId;
 use std::fmt;
 use std::str::FromStr;
 use std::time::Duration;

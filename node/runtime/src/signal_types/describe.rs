@@ -1,10 +1,10 @@
 //! Describes a signal as a catalogue entry.
 
 use crate::limits;
-use sojourn_journey::compiled::FactPath;
-use sojourn_journey::seen::DEPTH;
-use sojourn_journey::signal::Signal;
-use sojourn_journey::value::Value;
+use sojourn_journey::data::signal::Signal;
+use sojourn_journey::data::value::Value;
+use sojourn_journey::language::compiled::FactPath;
+use sojourn_journey::language::seen::DEPTH;
 use sojourn_proto::{stored, v1};
 use std::collections::{BTreeMap, VecDeque};
 use xxhash_rust::xxh3::xxh3_64_with_seed;

@@ -5,7 +5,7 @@ use prost::Message;
 use sojourn_engine::convert::signal::signal_from_stored;
 use sojourn_engine::shard::machine::ShardMachine;
 use sojourn_engine::shard::read::records_while;
-use sojourn_journey::notice::is_internal;
+use sojourn_journey::customers::notice::is_internal;
 use sojourn_proto::stored::{self, cause::Cause};
 use std::io;
 use std::path::Path;

@@ -2,7 +2,7 @@
 
 use sojourn_engine::access::AccessState;
 use sojourn_engine::catalog::{CatalogState, View};
-use sojourn_journey::time::Time;
+use sojourn_journey::data::time::Time;
 use sojourn_proto::v1;
 
 /// The share of a quota from which the console and the metrics warn.

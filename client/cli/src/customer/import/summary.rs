@@ -6,7 +6,7 @@ use crate::show::count;
 use crate::table::{Align, Table};
 use serde_json::{Value, json};
 use sojourn_formats::write::{Cell, Column, ColumnType, TableFormat, TableWriter};
-use sojourn_journey::time::Time;
+use sojourn_journey::data::time::Time;
 use sojourn_proto::v1::{self, ImportStatus};
 use std::collections::BTreeMap;
 use std::fs::File;

@@ -3,7 +3,7 @@
 use crate::show::count;
 use crate::table::{Align, Table};
 use serde_json::{Value, json};
-use sojourn_journey::place::Place;
+use sojourn_journey::language::place::Place;
 use sojourn_proto::v1;
 
 pub(super) fn text(

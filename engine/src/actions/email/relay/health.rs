@@ -3,7 +3,7 @@
 use super::{Fault, Relay, SendError, Turn};
 use crate::actions::breaker::EndpointHealth;
 use crate::clock;
-use sojourn_journey::time::{Span, Time};
+use sojourn_journey::data::time::{Span, Time};
 use sojourn_proto::v1;
 use std::time::Duration;
 use tokio::time::Instant;

@@ -1,8 +1,8 @@
 //! Whole HTML documents: recognising one, and marking its language.
 
 use super::language::{is_right_to_left, primary};
-use sojourn_journey::template::html::{self, Token};
-use sojourn_journey::template::{CLOSE, OPEN};
+use sojourn_journey::language::template::html::{self, Token};
+use sojourn_journey::language::template::{CLOSE, OPEN};
 
 /// Whether `text` is a whole HTML document. Comments and placeholders for Liquid tags may precede its first tag.
 pub(super) fn is_document(text: &str) -> bool {

@@ -3,7 +3,7 @@
 use super::tests::fill_as;
 use super::*;
 use sojourn_journey::feature::Feature;
-use sojourn_journey::template::Syntax;
+use sojourn_journey::language::template::Syntax;
 use sojourn_proto::stored::CatalogDraft;
 
 #[test]

@@ -1,7 +1,7 @@
 //! Removes blank lines that would split a Markdown table, list or HTML block in two.
 
-use sojourn_journey::template::html::{self, Token};
-use sojourn_journey::template::{Budget, OverBudget};
+use sojourn_journey::language::template::html::{self, Token};
+use sojourn_journey::language::template::{Budget, OverBudget};
 
 /// Joins the rows of tables and the items of lists. A Liquid tag on a line of its own leaves an empty line, which would end a
 /// table and turn a list's items into paragraphs.

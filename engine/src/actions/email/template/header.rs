@@ -2,7 +2,7 @@
 
 use super::colour::Colour;
 use super::error::{Part, SyntaxError};
-use sojourn_journey::template::{Syntax, Template};
+use sojourn_journey::language::template::{Syntax, Template};
 use std::collections::BTreeMap;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

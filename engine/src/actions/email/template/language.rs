@@ -1,6 +1,6 @@
 //! Language variants: `welcome.de` is the German variant of `welcome`.
 
-use sojourn_journey::template::language::normalize;
+use sojourn_journey::language::template::language::normalize;
 
 /// Languages that are written from right to left, unless the tag names another script.
 const RIGHT_TO_LEFT: [&str; 13] =

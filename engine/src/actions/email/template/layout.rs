@@ -6,8 +6,8 @@ use super::error::{Part, SyntaxError};
 use super::header::{Key, Sections};
 use super::markdown::Format;
 use super::sender::Addresses;
-use sojourn_journey::template::html::{self, Token};
-use sojourn_journey::template::{Marked, Syntax, Template, escape_html, has_tags};
+use sojourn_journey::language::template::html::{self, Token};
+use sojourn_journey::language::template::{Marked, Syntax, Template, escape_html, has_tags};
 
 /// The placeholder that authors write for the message.
 const SLOT: &str = "{{ content }}";

@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::actions::email::compose::Header;
-use sojourn_journey::template::Syntax;
+use sojourn_journey::language::template::Syntax;
 use sojourn_proto::v1::Email;
 
 const BRAND: &str = "From: Acme <hello@acme.test>\nReply-To: help@acme.test\nColor: #ff0\n\n\

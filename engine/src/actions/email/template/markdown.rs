@@ -6,8 +6,8 @@ use super::markdown_cost::parse;
 use super::{button, document, gaps};
 use crate::actions::email::compose::bare_address;
 use pulldown_cmark::{CodeBlockKind, Event, Tag, TagEnd, html};
-use sojourn_journey::template::html::{Token, tokens};
-use sojourn_journey::template::{
+use sojourn_journey::language::template::html::{Token, tokens};
+use sojourn_journey::language::template::{
     Budget, CLOSE, Filled, Marked, OPEN, OverBudget, Syntax, Template, escape_html, has_tags, url,
 };
 use std::borrow::Cow;

@@ -2,7 +2,7 @@
 //! tree's cost is estimated from the text and charged before parsing.
 
 use pulldown_cmark::{Event, Options, Parser, Tag, TextMergeStream};
-use sojourn_journey::template::{Budget, OverBudget};
+use sojourn_journey::language::template::{Budget, OverBudget};
 
 const OPTIONS: Options = Options::ENABLE_TABLES.union(Options::ENABLE_STRIKETHROUGH);
 /// The size of a node in the parser's tree.

@@ -2,9 +2,9 @@
 
 use super::button;
 use crate::actions::email::entities::decode;
-use sojourn_journey::contact::message::{PREFERENCES, UNSUBSCRIBE, subscribe_topic};
-use sojourn_journey::template::html::{self, Tag, Token};
-use sojourn_journey::template::{Budget, OverBudget, url};
+use sojourn_journey::customers::contact::message::{PREFERENCES, UNSUBSCRIBE, subscribe_topic};
+use sojourn_journey::language::template::html::{self, Tag, Token};
+use sojourn_journey::language::template::{Budget, OverBudget, url};
 
 /// Elements that are followed by an empty line.
 const PARAGRAPHS: [&str; 9] = ["p", "h1", "h2", "h3", "h4", "h5", "h6", "table", "dl"];

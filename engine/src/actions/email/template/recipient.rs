@@ -1,9 +1,9 @@
 //! The values, language and time zone with which a template is rendered.
 
-use sojourn_journey::customer::Customer;
-use sojourn_journey::execution::Execution;
-use sojourn_journey::expr::{Base, Scope};
-use sojourn_journey::time::Time;
+use sojourn_journey::customers::customer::Customer;
+use sojourn_journey::data::time::Time;
+use sojourn_journey::executions::execution::Execution;
+use sojourn_journey::language::expr::{Base, Scope};
 
 /// The customer, execution and language for which a message is rendered.
 pub struct Recipient<'a> {

@@ -7,7 +7,7 @@ use super::header::{Key, Sections};
 use crate::actions::email::compose::{Sender, mailbox, one_line, unquote};
 use lettre::Address;
 use lettre::message::Mailbox;
-use sojourn_journey::template::{Marked, Template, has_tags};
+use sojourn_journey::language::template::{Marked, Template, has_tags};
 
 #[derive(Debug)]
 pub(super) struct Addresses {

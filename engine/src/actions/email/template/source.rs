@@ -5,11 +5,11 @@ use super::header::{Key, Sections};
 use super::markdown::{Format, is_only_html};
 use super::sender::Addresses;
 use super::{Layout, Template, button, distinct, document, link_warning, link_warnings};
-use sojourn_journey::execution::ROUND;
-use sojourn_journey::expr::allowance;
+use sojourn_journey::executions::execution::ROUND;
 use sojourn_journey::feature::Feature;
-use sojourn_journey::seen::Seen;
-use sojourn_journey::template::{self, Syntax, has_tags};
+use sojourn_journey::language::expr::allowance;
+use sojourn_journey::language::seen::Seen;
+use sojourn_journey::language::template::{self, Syntax, has_tags};
 use sojourn_proto::stored::CatalogDraft;
 use std::sync::Arc;
 

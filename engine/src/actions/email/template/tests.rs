@@ -1,12 +1,12 @@
 use super::*;
 use crate::actions::email::entities::decode;
 use crate::actions::email::preview;
-use sojourn_journey::customer::Customer;
-use sojourn_journey::signal::Identifier;
-use sojourn_journey::template::Syntax;
-use sojourn_journey::template::html::{self, Token};
-use sojourn_journey::time::Time;
-use sojourn_journey::value::Value;
+use sojourn_journey::customers::customer::Customer;
+use sojourn_journey::data::signal::Identifier;
+use sojourn_journey::data::time::Time;
+use sojourn_journey::data::value::Value;
+use sojourn_journey::language::template::Syntax;
+use sojourn_journey::language::template::html::{self, Token};
 
 /// Renders a template and its layout `brand`, in which `$` stands for a variable with this value.
 pub(super) fn fill_as(

@@ -4,7 +4,7 @@ use super::{Bucket, CustomerState, DecisionId};
 use crate::convert::Unreadable;
 use crate::wire;
 use prost::Message;
-use sojourn_journey::time::Time;
+use sojourn_journey::data::time::Time;
 use sojourn_proto::stored;
 use std::num::NonZeroI64;
 use std::sync::Arc;

@@ -1,8 +1,8 @@
 use super::*;
-use crate::audience::Tally;
-use crate::customer::Attribute;
-use crate::signal::Identifier;
-use crate::value::Value;
+use crate::customers::audience::Tally;
+use crate::customers::customer::Attribute;
+use crate::data::signal::Identifier;
+use crate::data::value::Value;
 use xxhash_rust::xxh3::xxh3_64;
 
 const DAY: i64 = 86_400_000_000;

@@ -1,13 +1,13 @@
 //! Combines the progress of two executions that a merge finds in the same stage.
 
-use crate::compiled::{Action, Compiled, Stage, Transition, Trigger};
-use crate::decide::DecisionBuilder;
-use crate::execution::{Execution, RecentSignal};
-use crate::migration::counterparts::{self, is_same_trigger};
-use crate::migration::{Migration, Versions, stage_named};
-use crate::notes::Progress;
-use crate::place::acted_key;
-use crate::wait::Wait;
+use crate::executions::decide::DecisionBuilder;
+use crate::executions::execution::{Execution, RecentSignal};
+use crate::executions::migration::counterparts::{self, is_same_trigger};
+use crate::executions::migration::{Migration, Versions, stage_named};
+use crate::executions::notes::Progress;
+use crate::language::compiled::{Action, Compiled, Stage, Transition, Trigger};
+use crate::language::place::acted_key;
+use crate::language::wait::Wait;
 use std::collections::BTreeMap;
 
 impl DecisionBuilder<'_> {

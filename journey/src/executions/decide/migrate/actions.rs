@@ -1,16 +1,16 @@
 //! Finds what the new version changes about an execution's pending and failed actions.
 
-use crate::changes::actions_text;
-use crate::compiled::{self, Body};
-use crate::contact::message::action_at;
-use crate::decide::DecisionBuilder;
-use crate::decide::render::fill;
-use crate::event::Action;
-use crate::execution::Execution;
-use crate::migration::{Versions, counterparts};
-use crate::place::Place;
-use crate::task::{OUTCOMES, Task};
-use crate::value::Value;
+use crate::customers::contact::message::action_at;
+use crate::data::value::Value;
+use crate::executions::decide::DecisionBuilder;
+use crate::executions::decide::render::fill;
+use crate::executions::event::Action;
+use crate::executions::execution::Execution;
+use crate::executions::migration::{Versions, counterparts};
+use crate::executions::task::{OUTCOMES, Task};
+use crate::language::changes::actions_text;
+use crate::language::compiled::{self, Body};
+use crate::language::place::Place;
 use std::collections::BTreeMap;
 
 /// Maps old places to new ones for the repeats in each stage where a repeat has a pending action.

@@ -1,9 +1,9 @@
 //! Carries the [`Progress`] of reminders, and of `all` and `idle` triggers, over to the new version.
 
-use crate::execution::Execution;
-use crate::migration::counterparts::keeps_progress;
-use crate::migration::{MovedNote, Versions, counterparts};
-use crate::notes::Progress;
+use crate::executions::execution::Execution;
+use crate::executions::migration::counterparts::keeps_progress;
+use crate::executions::migration::{MovedNote, Versions, counterparts};
+use crate::executions::notes::Progress;
 
 /// The progress to keep. Every stage is checked, because the record of sent reminders outlives a visit.
 pub(super) fn moved(versions: Versions<'_>, before: &Execution) -> Vec<MovedNote> {

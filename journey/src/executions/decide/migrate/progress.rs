@@ -1,12 +1,12 @@
 //! Rebuilds the progress of triggers that a new version has changed.
 
-use crate::compiled::{Compiled, Transition, Trigger};
-use crate::customer::Customer;
-use crate::decide::{DecisionBuilder, Moment};
-use crate::event::EventKind;
-use crate::execution::{Execution, RecentSignal};
-use crate::signal::Signal;
-use crate::time::Time;
+use crate::customers::customer::Customer;
+use crate::data::signal::Signal;
+use crate::data::time::Time;
+use crate::executions::decide::{DecisionBuilder, Moment};
+use crate::executions::event::EventKind;
+use crate::executions::execution::{Execution, RecentSignal};
+use crate::language::compiled::{Compiled, Transition, Trigger};
 use std::mem::discriminant;
 
 /// Gives `state` the facts and variables of a signal that arrived at `at`, and counts the signal towards the triggers at

@@ -1,17 +1,17 @@
 //! Transfers an execution's timers and the progress of its patterns to their counterparts in the new version.
 
 use super::progress::with_inherited;
-use crate::compiled::{Deadline, Repeat, Stage, Transition, Trigger};
-use crate::decide::stalled_place;
-use crate::execution::{Execution, RecentSignal, Timer, TimerKind};
-use crate::expr::{Base, Expression, Miss, Scope};
-use crate::migration::{Filled, Versions, counterparts, pins};
-use crate::place::{acted_key, pinned_key};
-use crate::reason::uncomputable;
-use crate::reminder::Reminder;
-use crate::satisfied::STAYED_AWAY;
-use crate::time::Time;
-use crate::wait::Wait;
+use crate::data::reason::uncomputable;
+use crate::data::time::Time;
+use crate::executions::decide::stalled_place;
+use crate::executions::execution::{Execution, RecentSignal, Timer, TimerKind};
+use crate::executions::migration::{Filled, Versions, counterparts, pins};
+use crate::executions::reminder::Reminder;
+use crate::executions::satisfied::STAYED_AWAY;
+use crate::language::compiled::{Deadline, Repeat, Stage, Transition, Trigger};
+use crate::language::expr::{Base, Expression, Miss, Scope};
+use crate::language::place::{acted_key, pinned_key};
+use crate::language::wait::Wait;
 use std::collections::BTreeMap;
 
 /// The timers and patterns of an execution on the new version.

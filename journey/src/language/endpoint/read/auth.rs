@@ -1,9 +1,9 @@
 //! Parses the `auth` of a definition.
 
 use super::{Entries, Fields, at, check_header_name, constant, entries, text, typed};
-use crate::document::Node;
-use crate::endpoint::{Auth, BasicAuth, Grant, HeaderAuth, OAuth2};
-use crate::value::Value;
+use crate::data::value::Value;
+use crate::language::document::Node;
+use crate::language::endpoint::{Auth, BasicAuth, Grant, HeaderAuth, OAuth2};
 use serde::de::DeserializeOwned;
 use std::collections::BTreeMap;
 

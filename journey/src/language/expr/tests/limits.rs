@@ -3,7 +3,7 @@
 #![allow(clippy::disallowed_types, clippy::disallowed_methods)] // a test may look at the clock: it measures the work
 
 use super::*;
-use crate::compile::on_large_stack;
+use crate::language::compile::on_large_stack;
 use std::time::{Duration, UNIX_EPOCH};
 
 /// This thread's CPU time, which other work on the machine does not increase. Falls back to the

@@ -4,8 +4,8 @@ use super::operand::Operands;
 use super::render::Renderer;
 use super::tree::Operand;
 use super::{scan, values};
-use crate::template::placeholder::is_blank;
-use crate::value::Value;
+use crate::data::value::Value;
+use crate::language::template::placeholder::is_blank;
 
 const COMPARISONS: [&str; 8] = ["==", "!=", "<>", "<=", ">=", "<", ">", "contains"];
 

@@ -15,10 +15,10 @@ pub(super) use parts::{keep_parts, note_encoding};
 use super::evaluate::Datum;
 use super::tree::{Call, Operand};
 use super::values;
-use crate::expr::{Base, Expression, Scope};
+use crate::data::value::Value;
+use crate::language::expr::{Base, Expression, Scope};
+use crate::language::template::{MAX_VALUES, language};
 use crate::problem::{nearest, short};
-use crate::template::{MAX_VALUES, language};
-use crate::value::Value;
 use std::borrow::Cow;
 
 /// A filter's result. Error messages are written to follow the filter's name, as in "needs a list".

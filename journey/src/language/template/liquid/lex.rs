@@ -3,8 +3,8 @@
 
 use super::values::is_space;
 use super::{MAX_TAGS, Mistake, scan};
+use crate::language::template::closing;
 use crate::problem::short;
-use crate::template::closing;
 
 /// The name of the synthetic tag that marks the end of a `{% liquid %}` block. No real tag can have
 /// this name.

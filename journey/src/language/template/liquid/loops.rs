@@ -4,7 +4,7 @@ use super::evaluate::{Datum, Origin};
 use super::render::{Flow, Renderer};
 use super::tree::{Loop, Operand};
 use super::{MAX_ITERATIONS, values};
-use crate::value::Value;
+use crate::data::value::Value;
 use std::collections::BTreeMap;
 
 type Fields = BTreeMap<String, Value>;

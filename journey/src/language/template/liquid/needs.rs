@@ -2,10 +2,10 @@
 
 use super::condition::Condition;
 use super::tree::{Node, Operand, PathStep, Pipeline};
-use crate::compiled::FactPath;
-use crate::expr::Expression;
-use crate::template::Template;
-use crate::value::Value;
+use crate::data::value::Value;
+use crate::language::compiled::FactPath;
+use crate::language::expr::Expression;
+use crate::language::template::Template;
 
 impl Template {
     /// The values that the template needs but would not get. `lacks` names the part of a path that
@@ -146,7 +146,7 @@ impl Search<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::template::Syntax;
+    use crate::language::template::Syntax;
 
     #[test]
     fn a_value_is_needed_unless_the_text_allows_for_its_absence() {

@@ -2,12 +2,12 @@
 
 use super::tree::{Call, Operand, Path, PathStep, Pipeline};
 use super::{MAX_BRACKETS, filters, scan};
-use crate::execution::ROUND;
-use crate::expr::embedded::COMPUTED_MEMBERS;
-use crate::expr::{Expression, MAX_DEPTH};
+use crate::data::value::Value;
+use crate::executions::execution::ROUND;
+use crate::language::expr::embedded::COMPUTED_MEMBERS;
+use crate::language::expr::{Expression, MAX_DEPTH};
+use crate::language::template::placeholder::Placeholder;
 use crate::problem::short;
-use crate::template::placeholder::Placeholder;
-use crate::value::Value;
 use std::collections::BTreeSet;
 
 const BUILT_IN: [&str; 7] = ["signal", "customer", "vars", "execution", "now", "action", ROUND];

@@ -6,10 +6,10 @@ use super::lex::{self, END_OF_LINES, Token, TokenKind};
 use super::operand::Operands;
 use super::tree::{Loop, Node, Operand, Program};
 use super::{MAX_NESTING, Mistake, scan};
-use crate::expr::MAX_SOURCE;
+use crate::data::value::Value;
+use crate::language::expr::MAX_SOURCE;
+use crate::language::template::foreign;
 use crate::problem::nearest;
-use crate::template::foreign;
-use crate::value::Value;
 
 const BLOCKS: [&str; 9] =
     ["if", "unless", "case", "for", "capture", "comment", "raw", "tablerow", "ifchanged"];

@@ -3,11 +3,11 @@
 use super::evaluate::{Datum, Fragment, Origin};
 use super::tree::{Node, Operand, Pipeline, Program};
 use super::{BYTES_PER_STEP, MAX_STEPS};
-use crate::expr::{Base, Miss, Scope};
-use crate::template::placeholder::is_bare_name;
-use crate::template::printed::mark_components;
-use crate::template::{Budget, Reading, url};
-use crate::value::Value;
+use crate::data::value::Value;
+use crate::language::expr::{Base, Miss, Scope};
+use crate::language::template::placeholder::is_bare_name;
+use crate::language::template::printed::mark_components;
+use crate::language::template::{Budget, Reading, url};
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 

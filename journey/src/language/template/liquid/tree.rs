@@ -3,8 +3,8 @@
 use super::condition::Condition;
 use super::evaluate::Fragment;
 use super::filters::Filter;
-use crate::expr::Expression;
-use crate::value::Value;
+use crate::data::value::Value;
+use crate::language::expr::Expression;
 use std::collections::BTreeSet;
 
 #[derive(Debug)]

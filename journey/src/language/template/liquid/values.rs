@@ -1,7 +1,7 @@
 //! Liquid's rules for converting and comparing values.
 
 use super::BYTES_PER_STEP;
-use crate::value::Value;
+use crate::data::value::Value;
 use std::borrow::Cow;
 use std::cmp::Ordering;
 

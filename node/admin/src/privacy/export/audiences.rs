@@ -1,7 +1,7 @@
 //! The fields of an export that hold a customer's audience memberships and measures, as their record stores them.
 
 use serde_json::{Value as Json, json};
-use sojourn_journey::audience::{Audiences, Memberships};
+use sojourn_journey::customers::audience::{Audiences, Memberships};
 use std::collections::BTreeMap;
 
 /// The audiences that the customer is in, has just left or is due to join.

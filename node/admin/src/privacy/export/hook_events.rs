@@ -3,7 +3,7 @@
 use serde_json::{Value as Json, json};
 use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::erasure::matcher::{Content, Match, Person};
-use sojourn_journey::time::Time;
+use sojourn_journey::data::time::Time;
 use sojourn_proto::stored::KeptEvent;
 
 /// The most bytes of hook events in an export.

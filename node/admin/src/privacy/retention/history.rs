@@ -4,7 +4,7 @@ use super::{DAY, change, policy, preview::dry_run};
 use crate::privacy::service::PrivacyService;
 use sojourn_engine::catalog::retention::HISTORY;
 use sojourn_engine::clock;
-use sojourn_journey::time::Span;
+use sojourn_journey::data::time::Span;
 use sojourn_node_runtime::fields::workspace;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::v1;

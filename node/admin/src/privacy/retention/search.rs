@@ -12,7 +12,7 @@ use sojourn_engine::shard::customer::CustomerState;
 use sojourn_engine::shard::read::ReadError;
 use sojourn_engine::shard::read_links;
 use sojourn_engine::{clock, expiry};
-use sojourn_journey::time::Time;
+use sojourn_journey::data::time::Time;
 use sojourn_node_journeys::executions::{reading, unreadable};
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::cluster::{FindInactive, InactiveFound, erasure_request::Step};

@@ -4,7 +4,7 @@ use super::table::{Axis, Key, Place, Table, check_size};
 use super::{cell, headings, named};
 use crate::dashboards::plan::Plan;
 use crate::limits;
-use sojourn_journey::expr::Formula;
+use sojourn_journey::language::expr::Formula;
 use sojourn_proto::v1::{CardCell, CardHeading, CardResult, CardTerm, CardUnit};
 
 pub(super) const UNKNOWN: &str = "some cells are blank, because there are too many groups to list them all; add a filter or shorten the period";

@@ -5,7 +5,7 @@ use crate::dashboards::definition::Kind;
 use crate::dashboards::emails::REVENUE_COLUMN;
 use crate::dashboards::unit::Unit;
 use crate::limits;
-use sojourn_journey::template::amount;
+use sojourn_journey::language::template::amount;
 use sojourn_proto::v1::{CardCell, CardFormat, CardResult, CardUnit};
 use std::collections::BTreeMap;
 

@@ -5,7 +5,7 @@
 
 use super::source::{Column, Needs, Source};
 use sojourn_engine::table::rows::{Row, Values, put_value};
-use sojourn_journey::identifier::ExecutionId;
+use sojourn_journey::data::identifier::ExecutionId;
 use sojourn_node_runtime::errors;
 use sojourn_paths::steps;
 use sojourn_proto::v1;

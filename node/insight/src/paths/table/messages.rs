@@ -2,8 +2,8 @@
 
 use sojourn_engine::catalog::WorkspaceView;
 use sojourn_engine::messages::{OTHER_READER, classify, fold};
-use sojourn_journey::broadcast;
-use sojourn_journey::contact::class::MessageClass;
+use sojourn_journey::customers::broadcast;
+use sojourn_journey::customers::contact::class::MessageClass;
 use sojourn_node_journeys::journeys::messages::stage_and_label;
 use sojourn_proto::v1;
 

@@ -7,7 +7,7 @@ use super::writer::Writer;
 use prost::Message;
 use sojourn_engine::catalog::WorkspaceView;
 use sojourn_engine::table::rows::{AFTER_SPLIT, Row, Values};
-use sojourn_journey::time::Time;
+use sojourn_journey::data::time::Time;
 use sojourn_paths::{Activity, Step};
 use sojourn_proto::v1;
 use std::borrow::Cow;

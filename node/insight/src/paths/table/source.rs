@@ -1,7 +1,7 @@
 //! What a report needs from the event table: the source of its log, and the columns of its properties.
 
 use sojourn_engine::catalog::JourneyView;
-use sojourn_journey::marks::field_of;
+use sojourn_journey::reports::marks::field_of;
 use sojourn_paths::{Definition, Property, Query};
 use sojourn_proto::v1::{self, table_column::Kind};
 use std::collections::{BTreeMap, BTreeSet};

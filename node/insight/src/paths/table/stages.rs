@@ -5,7 +5,7 @@ use super::records::Records;
 use super::source::Stages;
 use super::writer::Writer;
 use sojourn_engine::table::rows::{ENDING, ENDINGS, Row, Rows, Values};
-use sojourn_journey::identifier::ExecutionId;
+use sojourn_journey::data::identifier::ExecutionId;
 use sojourn_paths::{Ending, Step};
 use std::collections::{BTreeMap, BTreeSet, HashMap, VecDeque};
 

@@ -3,8 +3,8 @@
 use crate::hooks::deliver::Intake;
 use sojourn_engine::clock;
 use sojourn_engine::convert::signal::signal_from;
-use sojourn_journey::plan::{PlanPart, plan};
-use sojourn_journey::signal::Identifier;
+use sojourn_journey::customers::plan::{PlanPart, plan};
+use sojourn_journey::data::signal::Identifier;
 use sojourn_node_journeys::executions::reached_by;
 use sojourn_node_journeys::linking::commands::resolve;
 use sojourn_node_runtime::forward::context::CallContext;

@@ -6,8 +6,10 @@ use sojourn_engine::clock;
 use sojourn_engine::convert::value::identifier_to;
 use sojourn_engine::request::{Input, Reply};
 use sojourn_formats::hook::{OptOut, Reason};
-use sojourn_journey::contact::consent::{RESUBSCRIBED_AT, UNSUBSCRIBED, UNSUBSCRIBED_SIGNAL};
-use sojourn_journey::signal::Identifier;
+use sojourn_journey::customers::contact::consent::{
+    RESUBSCRIBED_AT, UNSUBSCRIBED, UNSUBSCRIBED_SIGNAL,
+};
+use sojourn_journey::data::signal::Identifier;
 use sojourn_node_journeys::customers::CustomersService;
 use sojourn_node_runtime::errors;
 use sojourn_node_runtime::forward::context::CallContext;

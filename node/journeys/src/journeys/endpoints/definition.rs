@@ -3,8 +3,8 @@
 use super::{validate, validate_url};
 use sojourn_engine::catalog::WorkspaceView;
 use sojourn_engine::secrets::stored_name;
-use sojourn_journey::endpoint::{Auth, Definition, Operation, credential};
 use sojourn_journey::feature::Feature;
+use sojourn_journey::language::endpoint::{Auth, Definition, Operation, credential};
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors::{self, with_reason};
 use sojourn_node_runtime::forward::context::CallContext;

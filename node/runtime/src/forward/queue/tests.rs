@@ -3,7 +3,7 @@
 use crate::forward::queue::ForwardQueue;
 use crate::membership::shards::Shards;
 use sojourn_engine::request::{CustomerKey, Input, Reply, Responder, TakeBack, Undelivered};
-use sojourn_journey::signal::Identifier;
+use sojourn_journey::data::signal::Identifier;
 use std::sync::Arc;
 use tokio::time::Instant;
 

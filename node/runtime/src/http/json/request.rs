@@ -13,7 +13,7 @@ use prost_reflect::{
 };
 use serde::Deserialize;
 use serde_json::value::RawValue;
-use sojourn_journey::time::Time;
+use sojourn_journey::data::time::Time;
 use sojourn_proto::list_limits::REQUEST_ITEMS;
 use std::collections::{BTreeMap, HashMap};
 use std::str::FromStr;

@@ -1,7 +1,7 @@
 //! The file in which a node remembers its last confirmed time: that time, the machine's uptime, and its boot ID.
 
 use sojourn_engine::clock::trust::Remembered;
-use sojourn_journey::time::{Span, Time};
+use sojourn_journey::data::time::{Span, Time};
 use std::path::Path;
 
 const NAME: &str = "clock";

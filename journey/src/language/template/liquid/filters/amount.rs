@@ -2,10 +2,10 @@
 
 use super::locale::Locale;
 use super::{Arguments, Filtered, math, string};
-use crate::template::language;
-use crate::template::liquid::values;
-use crate::template::placeholder::is_blank;
-use crate::value::Value;
+use crate::data::value::Value;
+use crate::language::template::language;
+use crate::language::template::liquid::values;
+use crate::language::template::placeholder::is_blank;
 
 const MAX_DECIMALS: u8 = 20;
 /// The most decimals that `number` shows unless it is told how many.

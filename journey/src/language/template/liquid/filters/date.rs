@@ -3,9 +3,9 @@
 use super::locale::Locale;
 use super::strftime::strftime;
 use super::{Arguments, Filtered, string};
-use crate::reading::{self, Rules};
-use crate::time::Time;
-use crate::value::Value;
+use crate::data::reading::{self, Rules};
+use crate::data::time::Time;
+use crate::data::value::Value;
 use jiff::Timestamp;
 use jiff::civil::Date;
 use jiff::tz::{Offset, TimeZone};

@@ -3,10 +3,10 @@
 
 use super::Arguments;
 use super::text::capitalize;
-use crate::template::liquid::evaluate::Fragment;
-use crate::template::liquid::values::is_space;
-use crate::template::printed::{Printed, leaves};
-use crate::value::Value;
+use crate::data::value::Value;
+use crate::language::template::liquid::evaluate::Fragment;
+use crate::language::template::liquid::values::is_space;
+use crate::language::template::printed::{Printed, leaves};
 use std::ops::Range;
 
 /// The maximum number of replacements per filter call for which fragments are tracked.

@@ -1,8 +1,8 @@
 //! Filters for lists.
 
 use super::{Arguments, Filter, Filtered, check_size, filter, math, string};
-use crate::template::liquid::values::{self, items};
-use crate::value::Value;
+use crate::data::value::Value;
+use crate::language::template::liquid::values::{self, items};
 use std::collections::BTreeSet;
 
 const TEST: &[&str] = &["PROPERTY", "[VALUE]"];

@@ -1,7 +1,7 @@
 //! The conventions of a language and region. The data is compiled in, so that every node formats alike.
 
 use super::Arguments;
-use crate::template::language;
+use crate::language::template::language;
 use pure_rust_locales::{Locale as Id, locale_match};
 
 /// The default region for each language whose code differs from the region's (unlike `de_DE`).

@@ -1,8 +1,8 @@
 //! Filters for numbers. As in Liquid, they compute in decimal, so `19.9 | times: 3` is exactly 59.7.
 
 use super::{Arguments, Filter, Filtered, filter};
-use crate::template::liquid::values;
-use crate::value::Value;
+use crate::data::value::Value;
+use crate::language::template::liquid::values;
 use std::cmp::Ordering;
 
 const TOO_LARGE: &str = "gives a number that is too large";

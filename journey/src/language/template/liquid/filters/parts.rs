@@ -3,11 +3,11 @@
 
 use super::text::replace_newlines;
 use super::{Arguments, edits};
-use crate::template::escape_html;
-use crate::template::liquid::evaluate::{Datum, Fragment};
-use crate::template::liquid::values::is_space;
-use crate::template::printed::{Encoded, Printed, escape_once};
-use crate::value::Value;
+use crate::data::value::Value;
+use crate::language::template::escape_html;
+use crate::language::template::liquid::evaluate::{Datum, Fragment};
+use crate::language::template::liquid::values::is_space;
+use crate::language::template::printed::{Encoded, Printed, escape_once};
 
 /// A concatenation with more fragments than this is compacted, which keeps `append` cheap in a
 /// loop.

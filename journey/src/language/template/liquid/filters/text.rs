@@ -1,11 +1,11 @@
 //! Filters for text.
 
 use super::{Arguments, Filter, Filtered, check_size, filter, string};
-use crate::template::liquid::MAX_STEPS;
-use crate::template::liquid::values::{self, is_space};
-use crate::template::printed::{escape_once, url_decode};
-use crate::template::{escape_html, url};
-use crate::value::Value;
+use crate::data::value::Value;
+use crate::language::template::liquid::MAX_STEPS;
+use crate::language::template::liquid::values::{self, is_space};
+use crate::language::template::printed::{escape_once, url_decode};
+use crate::language::template::{escape_html, url};
 
 pub(super) static FILTERS: &[Filter] = &[
     filter("append", &["TEXT"], |a| string(a.input.text() + a.text(0))),
