@@ -1,5 +1,5 @@
 //! Presets: data files that describe how to connect an application, with a hook for its webhooks and an endpoint for its
-//! API. The built-in ones are in this crate's `presets` directory, and docs/integrations.md describes the format.
+//! API. The built-in ones are in this crate's `presets` directory, and docs/connect/integrations.md describes the format.
 
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};

@@ -9,7 +9,7 @@ use prost_types::FileDescriptorSet;
 use std::collections::{BTreeMap, HashMap};
 use std::sync::LazyLock;
 
-/// The text whose SHA-256 is a row's hash: each stored field as a netstring. `docs/audit.md` specifies it, so it must
+/// The text whose SHA-256 is a row's hash: each stored field as a netstring. `docs/admin/audit.md` specifies it, so it must
 /// never change.
 pub fn hashed_text(row: &AuditRow) -> String {
     let shard = row.shard.map(|shard| shard.to_string());

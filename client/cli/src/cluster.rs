@@ -22,7 +22,7 @@ use sojourn_sdk::{Client, ClusterChange, Control};
 pub enum ClusterCommand {
     /// Create a cluster from new nodes that were started with --join; exits with code 1 if one exists
     Init {
-        /// Require credentials from the start; see docs/access.md
+        /// Require credentials from the start; see docs/admin/access.md
         #[arg(long)]
         secure: bool,
     },

@@ -111,31 +111,31 @@ use options::ActorArgs;
 pub enum Command {
     /// Check, test, publish and inspect journeys
     ///
-    /// See docs/language.md for how to write journeys and their tests.
+    /// See docs/reference/language.md for how to write journeys and their tests.
     #[command(subcommand)]
     Journey(journey::JourneyCommand),
     /// Bring the workspace to the state in a directory
     ///
     /// Checks every file and runs the journey tests before it changes anything. Exits with code 1 if there is an error, and
-    /// with code 3 if it stops partway. See docs/apply.md.
+    /// with code 3 if it stops partway. See docs/journeys/apply.md.
     Apply(apply::ApplyArgs),
     /// Write the workspace's definitions to a directory that `apply` can read
     ///
-    /// Secrets appear only by their location. See docs/apply.md.
+    /// Secrets appear only by their location. See docs/journeys/apply.md.
     Pull(apply::pull::PullArgs),
     /// Connect applications such as Stripe, HubSpot and Slack
     ///
-    /// See docs/integrations.md for the presets and how to write your own.
+    /// See docs/connect/integrations.md for the presets and how to write your own.
     #[command(subcommand)]
     Integration(integration::IntegrationCommand),
     /// Manage destinations for outgoing webhooks
     ///
-    /// See docs/endpoints.md for operations, authentication, retries, rate limits and signing.
+    /// See docs/connect/endpoints.md for operations, authentication, retries, rate limits and signing.
     #[command(subcommand)]
     Endpoint(endpoint::EndpointCommand),
     /// Send, import and inspect signals
     ///
-    /// See docs/files.md for the files that you can import.
+    /// See docs/connect/files.md for the files that you can import.
     #[command(subcommand)]
     Signal(signal::SignalCommand),
     /// Inspect and manage executions (customers' runs of a journey)
@@ -146,7 +146,7 @@ pub enum Command {
     Execution(execution::ExecutionCommand),
     /// Hold, resume, stop, move or signal all executions that match a filter
     ///
-    /// A batch runs on the server and changes each execution at most once. See docs/batches.md.
+    /// A batch runs on the server and changes each execution at most once. See docs/customers/batches.md.
     #[command(subcommand)]
     Batch(batch::BatchCommand),
     /// Find and inspect customers
@@ -154,12 +154,12 @@ pub enum Command {
     Customer(customer::CustomerCommand),
     /// Manage audiences, which are saved conditions that customers join and leave
     ///
-    /// See docs/audiences.md for the file format.
+    /// See docs/journeys/audiences.md for the file format.
     #[command(subcommand)]
     Audience(audience::AudienceCommand),
     /// Send one email to each member of an audience
     ///
-    /// See docs/broadcasts.md.
+    /// See docs/messages/broadcasts.md.
     #[command(subcommand)]
     Broadcast(broadcast::BroadcastCommand),
     /// Link the identifiers that different applications use for one person
@@ -170,7 +170,7 @@ pub enum Command {
     /// Any node can answer these commands, and the output says whose view it shows. Refer to nodes by the ID that `nodes`
     /// prints. An impossible request, such as one that would remove a last replica or a majority, fails with an explanation
     /// and exit code 1. If no node can confirm whether a change started, the command exits with code 3, and you should
-    /// check `status`. See docs/operate.md.
+    /// check `status`. See docs/production/operate.md.
     #[command(subcommand)]
     Cluster(cluster::ClusterCommand),
     /// Analyse the paths that customers take
@@ -182,22 +182,22 @@ pub enum Command {
     /// Export signals, stage visits, executions or merges for a data warehouse or BI tool
     ///
     /// The rows describe the moment at which the export started, however long it takes. An interrupted export to a file
-    /// resumes when you repeat the command. For nightly loads, add `--state FILE`. See docs/export.md.
+    /// resumes when you repeat the command. For nightly loads, add `--state FILE`. See docs/measure/export.md.
     Export(export::ExportArgs),
     /// Manage incoming webhooks and Segment write keys
     ///
-    /// See docs/hooks.md and docs/segment.md for examples.
+    /// See docs/connect/hooks.md and docs/connect/segment.md for examples.
     #[command(subcommand)]
     Hook(hook::HookCommand),
     /// Store the secrets of endpoints, hooks, integrations and login providers
     ///
     /// Values are encrypted and cannot be read back. Name a stored secret as `secret:NAME` wherever a command takes the
-    /// file of a secret. See docs/secrets.md.
+    /// file of a secret. See docs/admin/secrets.md.
     #[command(subcommand)]
     Secret(secret::SecretCommand),
     /// Set up the cluster's email relay, sender, public URL and tracking
     ///
-    /// Changes need no restart. A relay in the configuration takes precedence. See docs/email.md.
+    /// Changes need no restart. A relay in the configuration takes precedence. See docs/messages/email.md.
     #[command(subcommand)]
     Relay(relay::RelayCommand),
     /// Upload and manage pictures for emails
@@ -208,19 +208,19 @@ pub enum Command {
     Task(task::TaskCommand),
     /// List alerts about live journeys, and choose when they fire and who is notified
     ///
-    /// See docs/alerts.md.
+    /// See docs/measure/alerts.md.
     #[command(subcommand)]
     Alert(alert::AlertCommand),
     /// Manage event streams, which post moves and outcomes to an endpoint
     ///
-    /// See docs/event-streams.md.
+    /// See docs/connect/event-streams.md.
     #[command(subcommand)]
     Stream(stream::StreamCommand),
     /// Run a worker that handles `call` actions
     Worker(worker::WorkerArgs),
     /// Manage, preview and test email templates
     ///
-    /// See docs/templates.md for the template format.
+    /// See docs/messages/templates.md for the template format.
     #[command(subcommand)]
     Template(template::TemplateCommand),
     /// Read the actions that a sandbox captures, or the mail that `dev` and `demo` collect
@@ -228,7 +228,7 @@ pub enum Command {
     Inbox(inbox::InboxCommand),
     /// Manage frequency caps and quiet hours
     ///
-    /// The policy applies to all journeys. See docs/email.md.
+    /// The policy applies to all journeys. See docs/messages/email.md.
     #[command(subcommand)]
     Contact(contact::ContactCommand),
     /// Pause, resume or discard all outgoing messages
@@ -239,18 +239,18 @@ pub enum Command {
     Suppression(suppression::SuppressionCommand),
     /// Read, export and verify the audit trail
     ///
-    /// See docs/audit.md for what is recorded.
+    /// See docs/admin/audit.md for what is recorded.
     #[command(subcommand)]
     Audit(audit::AuditCommand),
     /// Manage workspaces and their quotas
     ///
-    /// See docs/workspaces.md.
+    /// See docs/admin/workspaces.md.
     #[command(subcommand)]
     Workspace(workspace::WorkspaceCommand),
     /// Log in as a person
     ///
     /// Asks for your password, or reads it from standard input, and saves a token for this server in
-    /// ~/.config/sojourn/credentials.toml. See docs/login.md.
+    /// ~/.config/sojourn/credentials.toml. See docs/admin/login.md.
     Login(user::login::LoginArgs),
     /// End your session and delete its saved token
     Logout,
@@ -259,12 +259,12 @@ pub enum Command {
     User(user::UserCommand),
     /// Manage OpenID Connect login providers
     ///
-    /// See docs/single-sign-on.md for how to set one up.
+    /// See docs/admin/single-sign-on.md for how to set one up.
     #[command(subcommand)]
     Provider(provider::ProviderCommand),
     /// Manage, compute and email dashboards
     ///
-    /// See docs/analytics.md for the file format.
+    /// See docs/measure/analytics.md for the file format.
     #[command(subcommand)]
     Dashboard(dashboard::DashboardCommand),
     /// Manage saved console views
@@ -272,7 +272,7 @@ pub enum Command {
     View(view::ViewCommand),
     /// Turn on access control, or check whether it is on
     ///
-    /// See docs/access.md.
+    /// See docs/admin/access.md.
     #[command(subcommand)]
     Access(access::AccessCommand),
     /// Manage service accounts, which are the identities of applications

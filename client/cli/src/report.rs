@@ -267,7 +267,7 @@ impl Report {
         })
     }
 
-    /// Sums up the outcomes in the terms of docs/analytics.md.
+    /// Sums up the outcomes in the terms of docs/measure/analytics.md.
     fn conversion(&self) -> String {
         let mut converted = 0;
         let mut dropped = 0;

@@ -3,7 +3,7 @@ import { type ReactNode, useId, useState } from "react";
 import { IconButton } from "./button";
 import style from "./explanation.module.css";
 
-/** As in docs/analytics.md. */
+/** As in docs/measure/analytics.md. */
 const terms = [
   ["Entered", "Started a journey or path, or took a funnel’s first step."],
   ["Converted", "Ended a journey as converted, reached a path’s goal, or took a funnel’s last step."],

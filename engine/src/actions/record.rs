@@ -1,5 +1,5 @@
 //! The `update`, `create`, `convert` and `tag` actions, which change a record in another application. They are signed and
-//! retried like webhooks. docs/language.md describes the body.
+//! retried like webhooks. docs/reference/language.md describes the body.
 
 use super::attempt::{ActionContext, Attempt};
 use super::endpoint_limiter::Ticket;

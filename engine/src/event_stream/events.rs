@@ -1,4 +1,4 @@
-//! The JSON events of a stream, which docs/event-streams.md describes. Receivers rely on their IDs and keys, so keys may be
+//! The JSON events of a stream, which docs/connect/event-streams.md describes. Receivers rely on their IDs and keys, so keys may be
 //! added but never changed or removed.
 
 use crate::catalog::WorkspaceView;

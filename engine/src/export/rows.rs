@@ -1,4 +1,4 @@
-//! The columns of each exported table, and the rows that a selection keeps. docs/export.md explains the columns.
+//! The columns of each exported table, and the rows that a selection keeps. docs/measure/export.md explains the columns.
 
 use crate::convert::linking::link_from;
 use crate::convert::{Unreadable, need};

@@ -1,5 +1,5 @@
 //! Decides which events one input causes in one execution. The rules run in the order given under "How a signal is
-//! processed" in docs/language.md. The caller passes in the time and must commit the events before acting on them.
+//! processed" in docs/reference/language.md. The caller passes in the time and must commit the events before acting on them.
 
 mod action;
 mod all;

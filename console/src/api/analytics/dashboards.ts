@@ -1,4 +1,4 @@
-// Dashboards and their computed cards. docs/analytics.md describes the keys.
+// Dashboards and their computed cards. docs/measure/analytics.md describes the keys.
 import type { Where } from "../../routing/conditions";
 import { call } from "../core/client";
 import { type Dashboard, Dashboards } from "../generated/sojourn/v1/dashboards_pb";

@@ -1,4 +1,4 @@
-//! The parts of an emails card. Each is a pivot table of the `messages` source, which docs/email.md describes.
+//! The parts of an emails card. Each is a pivot table of the `messages` source, which docs/messages/email.md describes.
 
 use super::definition::{Card, Metric};
 use super::plan::Plan;
