@@ -1,17 +1,31 @@
 //! Generates the journey JSON Schema for editors, from the same types as the reader. A test keeps the committed copy up
 //! to date.
 
+use schemars::Schema;
+use schemars::transform::{RecursiveTransform, Transform};
+use serde_json::Value;
+
 /// The schema as JSON, with a line feed at its end.
 pub fn text() -> String {
     let mut schema = schemars::schema_for!(crate::language::definition::Journey);
     schema.insert("title".to_owned(), "A journey of Sojourn".into());
+    RecursiveTransform(unwrap_description).transform(&mut schema);
+
     let transition = schema.get_mut("$defs").and_then(|defs| defs.get_mut("Transition"));
     if let Some(transition) = transition {
         // A transition must move the customer or do something.
         let keys = ["to", "do", "keep"].map(|key| serde_json::json!({ "required": [key] }));
         transition["allOf"] = serde_json::json!([{ "anyOf": keys }]);
     }
+
     let mut text = serde_json::to_string_pretty(&schema).unwrap_or_default(); // a schema has text keys only, so it is JSON
     text.push('\n');
     text
+}
+
+/// Descriptions come from doc comments, whose line breaks mean nothing in an editor's tooltip.
+fn unwrap_description(schema: &mut Schema) {
+    if let Some(Value::String(description)) = schema.get_mut("description") {
+        *description = description.replace('\n', " ");
+    }
 }
